@@ -143,7 +143,8 @@ impl GenServer for MirrorServer {
         let running = Running(queries);
         let follower = ctx.spawn_link(async move |ctx| {
             ctx.set_label(label);
-            tokio::join!(biased; follower::run(&shared, location, readiness), running.0.keep_watching());
+            // The readers close first, so that the writer can merge and delete its log.
+            tokio::join!(biased; running.keep_watching(), follower::run(&shared, location, readiness));
         });
         Ok(MirrorServer { follower })
     }
@@ -160,6 +161,12 @@ impl IntoChild for &Mirror {
 
     fn into_child(self) -> ChildSpec<MirrorServer> {
         MirrorServer::child(self.clone()).id(format!("mirror {}", self.queries.shared.definition.name))
+    }
+}
+
+impl Running {
+    async fn keep_watching(self) {
+        tokio::join!(biased; self.0.keep_watching(), self.0.keep_closing_readers());
     }
 }
 

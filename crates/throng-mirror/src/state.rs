@@ -37,7 +37,7 @@ pub(crate) struct Shared {
 pub(crate) struct State {
     /// It is set while the mirror is supervised.
     pub(crate) started_at: Option<Instant>,
-    /// The open file. Each opening has another `Arc`.
+    /// The open file. Its replacement has another `Arc`.
     pub(crate) place: Option<Arc<Place>>,
     pub(crate) summary: Summary,
     /// For each table, the number of transactions that have changed it.

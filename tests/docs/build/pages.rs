@@ -8,6 +8,7 @@
 //! | a block after `<!-- throng new …: FILE -->` | is left out: a test of the command finds it in that file of a new project |
 //! | a block after `<!-- excerpts of the tutorial -->` | is left out: an architecture test finds its lines there |
 //! | a block after `<!-- file: src/NAME.rs -->` | is left out: a test of the command builds it in a new project |
+//! | a block after `<!-- continue -->` | is a further part of the test before it |
 //! | a comment `<!-- setup` before the block | comes before its code |
 //! | a comment `<!-- elided` before the block | takes the place of the next line `// …` in it |
 //! | a comment `<!-- check` after the block | comes after its code |
@@ -21,6 +22,8 @@ use crate::{identifier, with_test};
 /// What a block without `fn main` is the body of.
 const MAIN: &str = "use throng::prelude::*; #[tokio::main(flavor = \"current_thread\")] \
                     async fn main() -> Result<(), Box<dyn std::error::Error>> {";
+
+const CONTINUE: &str = "<!-- continue -->";
 
 /// The name and the tests of each page.
 pub(crate) fn tests_by_file(root: &Path) -> Result<Vec<(String, String)>, Box<dyn Error>> {
@@ -126,6 +129,7 @@ fn tests(parts: &[Part]) -> Result<String, String> {
             Kind::Rust if before.starts_with("<!-- throng new ") => {}
             Kind::Rust if before == "<!-- excerpts of the tutorial -->" => {}
             Kind::Rust if before.starts_with("<!-- file: ") => {}
+            Kind::Rust if before == CONTINUE => {}
             Kind::Rust => {
                 tests += &format!("mod {heading}_line_{} {{\n{}\n}}\n", part.line + 1, test(parts, index));
             }
@@ -138,7 +142,20 @@ fn tests(parts: &[Part]) -> Result<String, String> {
 
 /// A block of Rust as a program with its test, including what the comments around it add.
 fn test(parts: &[Part], block: usize) -> String {
-    let (fence, shown) = parts[block].text.split_once('\n').unwrap_or((&parts[block].text, ""));
+    let later = (block + 1..parts.len()).filter(|index| parts[*index].kind == Kind::Rust);
+    let mut code = code_of(parts, block);
+    code.extend(
+        later.take_while(|index| parts[index - 1].text == CONTINUE).map(|index| code_of(parts, index)),
+    );
+    code = test_as_program(&code).unwrap_or(code);
+    if !code.contains("fn main(") {
+        code = format!("{MAIN}{code}\nOk(()) }}");
+    }
+    with_test(&code, parts[block].text.lines().next().unwrap_or_default())
+}
+
+fn code_of(parts: &[Part], block: usize) -> String {
+    let shown = parts[block].text.split_once('\n').map_or("", |(_fence, shown)| shown);
     let first = parts[..block].iter().rposition(|part| ![Kind::Setup, Kind::Elided].contains(&part.kind));
     let before = &parts[first.map_or(0, |index| index + 1)..block];
     let text_of = |kind| before.iter().filter(move |part| part.kind == kind).map(|part| part.text.as_str());
@@ -152,11 +169,7 @@ fn test(parts: &[Part], block: usize) -> String {
     if let Some(check) = parts.get(block + 1).filter(|part| part.kind == Kind::Check) {
         code += &check.text;
     }
-    code = test_as_program(&code).unwrap_or(code);
-    if !code.contains("fn main(") {
-        code = format!("{MAIN}{code}\nOk(()) }}");
-    }
-    with_test(&code, fence)
+    code
 }
 
 /// Code with a function `#[tokio::test]` as a program whose `main` it is.

@@ -76,7 +76,10 @@ impl Journals {
             }
             let shards = self.shards_to_read();
             let pages = join_all(shards.iter().map(|shard| self.read_shard(shard))).await;
-            if pages.iter().flatten().any(may_change_shards) && self.find_needed().await? != self.needed {
+            // The key of the record may be on a later page, while a spare already has slots.
+            let is_in_doubt =
+                shards.len() > self.needed.len() || pages.iter().flatten().any(may_change_shards);
+            if is_in_doubt && self.find_needed().await? != self.needed {
                 self.needed.clear();
                 continue;
             }
@@ -103,7 +106,11 @@ impl Journals {
                         ShardPosition { position, was_needed: is_needed || (matters && has_more) },
                     );
                 }
-                Err(error) if is_needed => return Err(error),
+                Err(error) if is_needed => {
+                    // The shard may have been retired.
+                    self.needed.clear();
+                    return Err(error);
+                }
                 Err(_) if matters => {
                     all.has_gap = true;
                     positions.remove(&shard);

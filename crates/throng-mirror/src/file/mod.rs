@@ -42,6 +42,14 @@ pub(crate) struct MirrorFile {
     _location: Location,
 }
 
+/// What may happen to an existing file.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Opening {
+    Keep,
+    KeepOrReplace,
+    Replace,
+}
+
 /// How far the follower has got.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Progress {
@@ -51,6 +59,9 @@ pub(crate) struct Progress {
     pub(crate) is_built: bool,
     /// Whether the file may still have bytes of erased rows.
     pub(crate) has_erased: bool,
+    /// Whether the running comparison may delete the rows of erasures that the journal has not reported.
+    #[serde(default)]
+    pub(crate) has_missed_erasures: bool,
 }
 
 /// A scan of all sources that corrects their rows (U84).
@@ -79,7 +90,7 @@ struct Counts {
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct SourceCount {
-    with_rows: i64,
+    readable: i64,
     unreadable: i64,
 }
 
@@ -127,12 +138,16 @@ impl MirrorFile {
         definition: Arc<Definition>,
         location: Location,
         place: Arc<Place>,
-        is_damaged: bool,
+        opening: Opening,
     ) -> Result<(MirrorFile, Progress), FileError> {
         let layout = serde_json::to_string(&(VERSION, definition.layout()))?;
-        let existing = if is_damaged || place.is_missing() { None } else { read(&place, &layout)? };
+        let existing =
+            if opening == Opening::Replace || place.is_missing() { None } else { read(&place, &layout)? };
         let (connection, progress, counts) = match existing {
             Some(existing) => existing,
+            None if opening == Opening::Keep => {
+                return Err(FileError::Damaged("it cannot be opened again".to_owned()));
+            }
             None => (create(&place, &definition, &layout)?, Progress::default(), Counts::new(&definition)),
         };
         let file = MirrorFile {
@@ -178,7 +193,7 @@ impl MirrorFile {
 
     pub(crate) fn summary(&self) -> Result<Summary, FileError> {
         let Counts { sources, tables } = &self.counts;
-        let broken = sources.iter().position(|count| count.unreadable > count.with_rows);
+        let broken = sources.iter().position(|count| count.unreadable > count.readable);
         let mut problem = None;
         if let Some(source) = broken.or_else(|| sources.iter().position(|count| count.unreadable > 0)) {
             let sql = "SELECT problem FROM throng_values INDEXED BY throng_problems WHERE source = ? AND problem NOT NULL";

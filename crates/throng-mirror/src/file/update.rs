@@ -188,8 +188,8 @@ impl<'a> Update<'a> {
             self.counts.sources[source].unreadable += step;
             // The results of all watches have that count.
             self.changed_tables.fill(true);
-        } else if !known.rows.is_empty() {
-            self.counts.sources[source].with_rows += step;
+        } else {
+            self.counts.sources[source].readable += step;
         }
     }
 }

@@ -2,15 +2,20 @@
 
 use std::time::{Duration, Instant};
 
+use rusqlite::{Connection, params_from_iter};
+
 use super::{FileError, MirrorFile};
+use crate::schema::Table;
 
 /// Queries that overlap keep SQLite from restarting its log. Above this size, the writer waits for them.
 const LOG_BYTES_MAX: u64 = 128 << 20;
-const READER_TIMEOUT: Duration = Duration::from_secs(1);
+/// One long wait would go on when a later query takes the place of the awaited query.
+const READER_TIMEOUT: Duration = Duration::from_millis(20);
+const READER_WAITS_MAX: usize = 50;
 /// After a reader has outlasted that wait, the writer does not wait again for this time.
 const TRUNCATION_PAUSE: Duration = Duration::from_secs(3);
 /// The pages of a text index that one step of a scrub writes.
-const MERGE_PAGES: i64 = 500;
+const MERGE_PAGES: i64 = 1_000;
 /// A smaller table has no statistics, so that a plan is still good when the table has grown.
 const ANALYZED_CHANGES_MIN: i64 = 20;
 
@@ -20,7 +25,7 @@ pub(super) struct Upkeep {
     is_growth_limited: bool,
     truncation_failed_at: Option<Instant>,
     /// The text indexes that the running scrub has to merge. The last is being merged.
-    unmerged: Option<Vec<String>>,
+    unmerged: Option<Vec<usize>>,
     has_begun_merge: bool,
 }
 
@@ -28,28 +33,22 @@ impl MirrorFile {
     /// Takes a short step to remove the bytes of the rows that were deleted before its first step (U90).
     /// Returns whether it was the last step.
     pub(crate) fn scrub(&mut self) -> Result<bool, FileError> {
-        let tables = self.definition.schema.tables.iter().filter(|table| table.has_words());
-        let unmerged =
-            self.upkeep.unmerged.get_or_insert_with(|| tables.map(|table| table.name.clone()).collect());
-        let Some(table) = unmerged.last() else {
-            let is_truncated = self.truncate_log()?;
-            if is_truncated {
-                self.upkeep.unmerged = None;
+        let tables = &self.definition.schema.tables;
+        let with_words = (0..tables.len()).filter(|table| tables[*table].has_words());
+        let unmerged = self.upkeep.unmerged.get_or_insert_with(|| with_words.collect());
+        if let Some(&table) = unmerged.last() {
+            let step = if self.upkeep.has_begun_merge { continue_merge } else { begin_merge };
+            self.upkeep.has_begun_merge = step(&self.connection, &tables[table])?;
+            if !self.upkeep.has_begun_merge {
+                unmerged.pop();
             }
-            return Ok(is_truncated);
-        };
-        // A negative number begins a merge of all segments, which drops the deleted words.
-        let sql = format!("INSERT INTO \"{table}\" (\"{table}\", rank) VALUES ('merge', ?)");
-        self.connection
-            .execute(&sql, [if self.upkeep.has_begun_merge { MERGE_PAGES } else { -MERGE_PAGES }])?;
-        // No write comes between the two merges, so the second has work only if the first has left some.
-        let changes = self.connection.total_changes();
-        self.connection.execute(&sql, [MERGE_PAGES])?;
-        self.upkeep.has_begun_merge = self.connection.total_changes() > changes + 1;
-        if !self.upkeep.has_begun_merge {
-            unmerged.pop();
+            return Ok(false);
         }
-        Ok(false)
+        let is_truncated = self.truncate_log()?;
+        if is_truncated {
+            self.upkeep.unmerged = None;
+        }
+        Ok(is_truncated)
     }
 
     /// Without statistics, SQLite may choose an index that is a hundred times as slow.
@@ -94,8 +93,73 @@ impl MirrorFile {
             return Ok(false);
         }
         self.connection.busy_timeout(READER_TIMEOUT)?;
-        let is_busy = self.number("PRAGMA wal_checkpoint(TRUNCATE)")? != 0;
-        self.upkeep.truncation_failed_at = is_busy.then(Instant::now);
-        Ok(!is_busy)
+        for _ in 0..READER_WAITS_MAX {
+            if self.number("PRAGMA wal_checkpoint(TRUNCATE)")? == 0 {
+                return Ok(true);
+            }
+        }
+        self.upkeep.truncation_failed_at = Some(Instant::now());
+        Ok(false)
+    }
+}
+
+/// FTS5 drops deleted words only in a merge into a new top level, which needs segments on two levels. A small
+/// index may have only the lowest level, so it is rebuilt. Returns whether work is left.
+fn begin_merge(connection: &Connection, table: &Table) -> rusqlite::Result<bool> {
+    let sql = format!("SELECT count(*) < ?1 FROM (SELECT id FROM \"{}_data\" LIMIT ?1)", table.name);
+    if connection.query_row(&sql, [MERGE_PAGES], |row| row.get(0))? {
+        return command(connection, table, "rebuild", None).map(|()| false);
+    }
+    let transaction = connection.unchecked_transaction()?;
+    connection.execute(&table.insert, params_from_iter(vec!["x"; table.columns.len()]))?;
+    connection.execute(&table.delete, [connection.last_insert_rowid()])?;
+    transaction.commit()?;
+    // A negative number begins a merge of all segments.
+    command(connection, table, "merge", Some(-MERGE_PAGES)).map(|()| true)
+}
+
+/// No write comes between its two merges, so the second has work only if the first has left some.
+fn continue_merge(connection: &Connection, table: &Table) -> rusqlite::Result<bool> {
+    command(connection, table, "merge", Some(MERGE_PAGES))?;
+    let changes = connection.total_changes();
+    command(connection, table, "merge", Some(1))?;
+    Ok(connection.total_changes() > changes + 1)
+}
+
+fn command(
+    connection: &Connection,
+    Table { name, .. }: &Table,
+    command: &str,
+    argument: Option<i64>,
+) -> rusqlite::Result<()> {
+    connection
+        .execute(&format!("INSERT INTO \"{name}\" (\"{name}\", rank) VALUES (?, ?)"), (command, argument))
+        .map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::Schema;
+
+    #[test]
+    fn u90_deleted_words_leave_a_large_index_and_one_that_has_shrunk() {
+        let schema = Schema::check("CREATE VIRTUAL TABLE words USING fts5 (text)").unwrap();
+        let table = &schema.tables[0];
+        let connection = Connection::open_in_memory().unwrap();
+        connection.execute_batch(&schema.sql).unwrap();
+        command(&connection, table, "pgsz", Some(64)).unwrap();
+        let fill = "INSERT INTO words VALUES ('xsecret'), ('yhidden');
+            WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 20000) INSERT INTO words SELECT i FROM n";
+        connection.execute_batch(fill).unwrap();
+        for (deleted, words_left) in [("= 1", 1), ("> 50", 1), ("= 2", 0)] {
+            connection.execute(&format!("DELETE FROM words WHERE rowid {deleted}"), []).unwrap();
+            let has_work = begin_merge(&connection, table).unwrap();
+            assert!(has_work || deleted != "= 1", "the index is large at first");
+            while has_work && continue_merge(&connection, table).unwrap() {}
+            let sql =
+                "SELECT sum((instr(block, 'secret') > 0) + (instr(block, 'hidden') > 0)) FROM words_data";
+            assert_eq!(connection.query_row(sql, [], |row| row.get(0)), Ok(words_left));
+        }
     }
 }

@@ -33,6 +33,7 @@ impl Follower<'_> {
         } else {
             tracing::info!(mirror, "building the mirror; queries wait for that");
         }
+        self.progress.has_missed_erasures |= self.shared.state.borrow().summary.rows > 0;
         self.begin_comparison(ComparisonKind::Required);
         self.shared.state.modify(|state| state.is_complete = false);
     }
@@ -59,7 +60,7 @@ impl Follower<'_> {
         self.write(ranges).await?;
         if has_ended {
             tracing::info!(mirror = &*self.shared.definition.name, compared, "the mirror equals the store");
-            self.end_comparison(is_required);
+            self.end_comparison();
             return self.write(Vec::new()).await;
         }
         if !is_required {
@@ -86,9 +87,8 @@ impl Follower<'_> {
         }
     }
 
-    fn end_comparison(&mut self, was_required: bool) {
-        // The gap may have had erasures.
-        if was_required && self.progress.is_built {
+    fn end_comparison(&mut self) {
+        if std::mem::take(&mut self.progress.has_missed_erasures) {
             self.note_erasure();
         }
         self.progress.comparison = None;

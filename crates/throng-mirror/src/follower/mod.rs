@@ -22,7 +22,7 @@ use tokio::{
 
 use self::backlog::Backlog;
 use crate::{
-    file::{ComparisonKind, FileError, Location, MirrorFile, Place, Progress},
+    file::{ComparisonKind, FileError, Location, MirrorFile, Opening, Place, Progress},
     state::{LAG_MAX, Shared},
 };
 
@@ -66,14 +66,16 @@ enum Failure {
 /// The node is ready when the mirror has caught up, or keeps failing. Otherwise a deploy would wait for a
 /// leader that it has yet to upgrade (U85).
 pub(crate) async fn run(shared: &Shared, location: Location, readiness: ReadinessCheck) {
+    let new_place = || Arc::new(location.place(&shared.definition.name));
+    let mut place = new_place();
     loop {
-        let place = Arc::new(location.place(&shared.definition.name));
         let follow = async { Follower::open(shared, &location, &place).await?.follow(&readiness).await };
         let Err(error) = follow.await;
         // The rows of a file that only cannot be written still serve stale queries.
         if matches!(error, FileError::Damaged(_)) || place.is_memory() {
             shared.state.modify(|state| state.close_file());
             shared.is_damaged.store(true, SeqCst);
+            place = new_place();
         }
         report(shared, format!("{:?}: {error}", place.path));
         readiness.set_ready(true);
@@ -91,9 +93,15 @@ impl<'a> Follower<'a> {
         let definition = shared.definition.clone();
         let location = location.clone();
         let own_place = place.clone();
-        shared.state.modify(|state| state.close_file());
+        // Queries may be reading the file, so only a later attempt may replace it.
+        let opening = match (shared.state.borrow().is_built, is_damaged) {
+            (true, true) => return Err(FileError::Damaged("a query has found that".to_owned())),
+            (true, false) => Opening::Keep,
+            (false, true) => Opening::Replace,
+            (false, false) => Opening::KeepOrReplace,
+        };
         let (file, progress) =
-            place.run(move || MirrorFile::open(definition, location, own_place, is_damaged)).await?;
+            place.run(move || MirrorFile::open(definition, location, own_place, opening)).await?;
         let mut follower = Follower {
             shared,
             place: place.clone(),
@@ -144,6 +152,7 @@ impl<'a> Follower<'a> {
                     } else if failing_since.get_or_insert_with(Instant::now).elapsed() > LAG_MAX {
                         readiness.set_ready(true);
                     }
+                    self.scrub().await?;
                     sleep(STORE_RETRY_PAUSE).await;
                 }
             }
@@ -202,7 +211,7 @@ impl<'a> Follower<'a> {
         self.needs_another_scrub = self.is_scrubbing;
     }
 
-    async fn scrub(&mut self) -> Result<(), Failure> {
+    async fn scrub(&mut self) -> Result<(), FileError> {
         if !self.progress.has_erased || Instant::now() < self.scrub_due {
             return Ok(());
         }

@@ -110,6 +110,15 @@ impl Queries {
         }
     }
 
+    /// An idle reader would keep a replaced file on the disk.
+    pub(crate) async fn keep_closing_readers(&self) {
+        loop {
+            self.shared.state.until(|state| state.is_built.then_some(())).await;
+            self.shared.state.until(|state| (!state.is_built).then_some(())).await;
+            self.pool.close_idle();
+        }
+    }
+
     pub(crate) fn stop(&self) {
         self.pool.close_idle();
         self.watches.fail_all(&self.shared.obstacle());

@@ -7,13 +7,16 @@
 use std::{
     iter,
     sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
 };
 
+use parking_lot::Mutex;
 use sqlx::postgres::PgRow;
 use throng_durable::{
     __private::{JournalPage, JournalPosition, JournalSpace, ShardAccess, random_u64},
     StoreError,
 };
+use tokio::time::Instant;
 
 use super::{
     MIRRORS_SCHEMA,
@@ -23,11 +26,15 @@ use super::{
 use crate::Database;
 
 const PAGE_ROWS: usize = 100;
+/// A restart that fails has held up the commits, as during a `VACUUM`, so the next one waits.
+const RESTART_PAUSE: Duration = Duration::from_secs(30);
 
 /// Commits queue behind a lock that waits, so it gives up soon, but only after autovacuum has yielded.
 const LIMIT_LOCKS: &str = concat!("SET LOCAL lock_timeout = '2s'; SELECT ", limit_lock!());
 const HAS_TRIGGERS: &str = "SELECT FROM pg_trigger WHERE tgrelid = 'throng_records'::regclass
     AND tgname LIKE 'throng_journal_%' HAVING count(*) = 3";
+const MAY_CREATE_TRIGGERS: &str = "SELECT WHERE has_table_privilege('throng_records', 'TRIGGER')
+    AND has_schema_privilege(current_schema(), 'CREATE')";
 
 /// Readers give up long before the triggers do.
 macro_rules! running_state {
@@ -42,7 +49,7 @@ const STATE: &str = concat!(
     server_start!(),
     "), origin), purges, pg_snapshot_xmax(pg_current_snapshot())::text::int8,
         ARRAY(SELECT pg_snapshot_xip(pg_current_snapshot())::text::int8),
-        marked_at < clock_timestamp() - interval '5 minutes' FROM ",
+        marked_at < clock_timestamp() - interval '5 minutes' OR purging IS NOT NULL FROM ",
     running_state!()
 );
 
@@ -51,15 +58,22 @@ const READ: &str = "SELECT writer::text::int8, spaces, keys FROM (
         UNION ALL (SELECT * FROM throng_journal WHERE writer >= $2::int8::text::xid8 ORDER BY writer LIMIT $3)
     ) unread ORDER BY unread.writer LIMIT $3";
 
-const PURGE: &str = concat!(
-    "WITH due AS (SELECT mark FROM ",
+const BEGIN_PURGE: &str = concat!(
+    "UPDATE throng_journal_state SET purges = purges + 1, purging = mark, mark = DEFAULT, marked_at = DEFAULT
+    WHERE only_row AND purges = (SELECT purges FROM ",
     running_state!(),
-    " AND purges = $1 FOR UPDATE SKIP LOCKED), purged AS (
-        DELETE FROM throng_journal USING due
-        WHERE writer < pg_snapshot_xmax(mark) AND pg_visible_in_snapshot(writer, mark)
-    )
-    UPDATE throng_journal_state SET purges = purges + 1, mark = DEFAULT, marked_at = DEFAULT FROM due"
+    " AND marked_at < clock_timestamp() - interval '5 minutes' FOR UPDATE SKIP LOCKED)"
 );
+
+/// Each read deletes a few rows, because a query may wait for it.
+const CONTINUE_PURGE: &str = "WITH due AS (
+        SELECT purging FROM throng_journal_state WHERE only_row AND purging IS NOT NULL FOR UPDATE SKIP LOCKED
+    ), purged AS (
+        DELETE FROM throng_journal WHERE ctid = ANY(ARRAY(SELECT ctid FROM throng_journal
+            WHERE writer < pg_snapshot_xmax((TABLE due)) AND pg_visible_in_snapshot(writer, (TABLE due)) LIMIT 5000))
+        RETURNING true
+    )
+    UPDATE throng_journal_state SET purging = NULL FROM due WHERE (SELECT count(*) FROM purged) < 5000";
 
 /// It waits for the writers that have seen no running journal.
 const LOCK_WRITERS: &str = "LOCK TABLE throng_records IN SHARE ROW EXCLUSIVE MODE";
@@ -70,6 +84,7 @@ const RESTART: &str = "INSERT INTO throng_journal_state (origin) VALUES ($1) ON 
 pub(super) struct Journal {
     /// Whether the last read has found it running.
     is_running: AtomicBool,
+    last_failed_restart: Mutex<Option<(Instant, StoreError)>>,
 }
 
 impl Journal {
@@ -80,13 +95,13 @@ impl Journal {
         since: Option<JournalPosition>,
     ) -> Result<JournalPage, StoreError> {
         if !self.is_running.swap(false, Relaxed) {
-            start(&mut Session::begin(database).await?).await?;
+            self.start(database).await?;
         }
         let mut session = Session::begin_snapshot(database, access).await?;
         let state = session.fetch(sqlx::query(STATE)).await?.pop();
         let state = state.ok_or_else(|| StoreError::unavailable("the journal for mirrors begins anew"))?;
         let end = end_of(&state)?;
-        let purges = signed(end.purges);
+
         let page = match since.filter(|since| continues(since, &end)) {
             Some(since) => read_page(&mut session, since, end).await?,
             None => JournalPage::gap(end),
@@ -95,38 +110,65 @@ impl Journal {
         if is_purge_due {
             session.restart().await?;
             session.execute(LIMIT_LOCKS).await?;
-            session.fetch(sqlx::query(PURGE).bind(purges)).await?;
+            session.execute(BEGIN_PURGE).await?;
+            session.execute(CONTINUE_PURGE).await?;
         }
         session.finish_reads().await?;
         self.is_running.store(true, Relaxed);
         Ok(page)
     }
-}
 
-async fn start(session: &mut Session) -> Result<(), StoreError> {
-    session.execute(LIMIT_LOCKS).await?;
-    if !is_running(session).await? {
-        session.execute(LOCK_WRITERS).await?;
-    }
-    // Another node may have had the lock first.
-    if !is_running(session).await? {
-        if session.fetch(sqlx::query(HAS_TRIGGERS)).await?.is_empty() {
-            session.execute(MIRRORS_SCHEMA).await.map_err(|error| {
-                StoreError::unavailable(format_args!(
-                    "cannot create the triggers for mirrors; run `MIRRORS_SCHEMA` in a migration ({error})"
-                ))
+    async fn start(&self, database: &Database) -> Result<(), StoreError> {
+        let mut session = Session::begin(database).await?;
+        check_rights(&mut session).await?;
+        if !is_running(&mut session).await? {
+            if let Some((time, error)) = self.last_failed_restart.lock().clone()
+                && time.elapsed() < RESTART_PAUSE
+            {
+                return Err(error);
+            }
+            let restarted = restart(&mut session).await;
+            restarted.inspect_err(|error| {
+                *self.last_failed_restart.lock() = Some((Instant::now(), error.clone()))
             })?;
         }
-        let rights = [("throng_journal", "SELECT DELETE"), ("throng_journal_state", "SELECT INSERT UPDATE")];
-        session.require_rights(&rights).await?;
-        session.fetch(sqlx::query(RESTART).bind(random_u64().cast_signed())).await?;
+        session.finish().await
     }
-    session.finish().await
+}
+
+/// Finds out without a lock whether the journal can be started.
+async fn check_rights(session: &mut Session) -> Result<(), StoreError> {
+    if has_row(session, HAS_TRIGGERS).await? {
+        let rights = [("throng_journal", "SELECT DELETE"), ("throng_journal_state", "SELECT INSERT UPDATE")];
+        return session.require_rights(&rights).await;
+    }
+    if has_row(session, MAY_CREATE_TRIGGERS).await? {
+        return Ok(());
+    }
+    Err(StoreError::unavailable(
+        "the database user may not create the triggers for mirrors; run `MIRRORS_SCHEMA` in a migration",
+    ))
+}
+
+async fn restart(session: &mut Session) -> Result<(), StoreError> {
+    session.execute(LIMIT_LOCKS).await?;
+    session.execute(LOCK_WRITERS).await?;
+    // Another node may have had the lock first.
+    if is_running(session).await? {
+        return Ok(());
+    }
+    if !has_row(session, HAS_TRIGGERS).await? {
+        session.execute(MIRRORS_SCHEMA).await?;
+    }
+    session.fetch(sqlx::query(RESTART).bind(random_u64().cast_signed())).await.map(drop)
+}
+
+async fn has_row(session: &mut Session, query: &'static str) -> Result<bool, StoreError> {
+    Ok(!session.fetch(sqlx::query(query)).await?.is_empty())
 }
 
 async fn is_running(session: &mut Session) -> Result<bool, StoreError> {
-    Ok(!session.fetch(sqlx::query(HAS_TRIGGERS)).await?.is_empty()
-        && !session.fetch(sqlx::query(STATE)).await?.is_empty())
+    Ok(has_row(session, HAS_TRIGGERS).await? && has_row(session, STATE).await?)
 }
 
 async fn read_page(

@@ -8,13 +8,14 @@ CREATE UNLOGGED TABLE IF NOT EXISTS throng_journal (
 );
 CREATE INDEX IF NOT EXISTS throng_journal_writers ON throng_journal (writer);
 
--- One row, which the first mirror adds. The next purge removes the keys that `mark` sees.
+-- One row, which the first mirror adds. A purge removes the keys that the previous `mark` sees.
 CREATE UNLOGGED TABLE IF NOT EXISTS throng_journal_state (
     only_row  boolean PRIMARY KEY DEFAULT true CHECK (only_row),
     origin    bigint NOT NULL,
     purges    bigint NOT NULL DEFAULT 0,
     mark      pg_snapshot NOT NULL DEFAULT pg_current_snapshot(),
-    marked_at timestamptz NOT NULL DEFAULT clock_timestamp()
+    marked_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+    purging   pg_snapshot
 );
 
 -- Writers need no rights on these tables. The journal stops an hour after its last purge.

@@ -27,7 +27,7 @@ impl Job for Mail {
     }
 }
 
-pub(super) async fn filled_shop(place: &Place) -> Shop {
+async fn filled_shop(place: &Place) -> Shop {
     let shop = Shop::start(place).await;
     shop.order("ann", "tea\n\u{1b}", 2).await;
     place.answer(r#"send orders ann annotate {"notes":{"7":"ring"}}"#).await;

@@ -11,9 +11,10 @@ const FIXTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cli/backup_com
 
 /// The lines of all exported files, each after the name of its file.
 async fn exported(place: &Place) -> String {
-    let manifest =
-        place.json("export rows --from fixture/backups --key fixture/key --at POINT").await["exported"]
-            .take();
+    let manifest = place
+        .json("export rows --from fixture/backups --key fixture/key --at 6b8b7af9525af60b")
+        .await["exported"]
+        .take();
     let files = manifest["rows"].as_object().unwrap().keys();
     files
         .map(|file| format!("{file}\n{}", fs::read_to_string(place.0.join("rows").join(file)).unwrap()))
@@ -32,35 +33,4 @@ async fn u80_objects_of_version_1_give_the_export_of_version_1() {
     store.commit(Transaction::new().put(&BACKUPS, "progress", record)).await.unwrap();
     start(&store, &options(&place).await).await;
     mark(&store).await;
-}
-
-#[tokio::test]
-#[ignore]
-async fn write_fixture() {
-    use crate::store_command::order::*;
-    use throng::prelude::*;
-    let place = Place::new("fixture");
-    let shop = super::copies::filled_shop(&place).await;
-    shop.close().await;
-    let node = Node::new("shop-1");
-    let store = throng_durable::Store::sharded(place.open(&node, "data").await)
-        .shard("two", place.open(&node, "two").await)
-        .open()
-        .await
-        .unwrap();
-    let carts = Durable::<crate::store_command::cart::Cart>::new("carts", &store).sharded();
-    node.start(Supervisor::rest_for_one("s").child(&store).child(&carts)).await.unwrap();
-    use crate::store_command::cart::*;
-    for name in ["ann", "bob", "eve", "joe"] {
-        carts.via(name.into()).add("tea".into()).await.unwrap();
-    }
-    store.sharding().unwrap().rebalance(&Default::default()).await.unwrap();
-    fs::create_dir_all("/tmp/backups").unwrap();
-    start(&store, &options(&place).await.with(|o| o.url = "/tmp/backups".into())).await;
-    mark(&store).await;
-    carts.via("ann".into()).add("rice".into()).await.unwrap();
-    carts.erase(&"bob".to_owned()).await.unwrap();
-    mark(&store).await;
-    fs::write("/tmp/record", store.get(&BACKUPS, b"progress").await.unwrap().unwrap().value).unwrap();
-    fs::copy(place.0.join("key"), "/tmp/key").unwrap();
 }

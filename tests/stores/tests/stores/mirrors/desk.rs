@@ -11,7 +11,7 @@ use std::{
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use throng::{
-    durable::{Backend, MemoryBackend, Store, StoreError},
+    durable::{Backend, MemoryBackend, Space, Store, StoreError, Transaction},
     mirror::{Mirror, MirrorBuilder},
     prelude::*,
     queries::{AnyCollection, Collection},
@@ -145,6 +145,15 @@ impl Desk {
     pub(super) async fn comment(&self, id: u32, numbers: impl IntoIterator<Item = u32>, body: &str) {
         let comments = numbers.into_iter().map(|number| (number, Some(body.to_owned()))).collect();
         self.tickets.via(id).comment(comments).timeout(HANG).await.unwrap();
+    }
+
+    /// Each commit has 2 MB of keys that no mirror follows.
+    pub(super) async fn flood_journal(&self, commits: usize) {
+        let flood =
+            (0..1_000).fold(Transaction::new(), |all, _| all.remove(&Space::new("throng.items"), [1; 2_000]));
+        for _ in 0..commits {
+            self.store.commit(flood.clone()).await.unwrap();
+        }
     }
 
     pub(super) async fn select<T: DeserializeOwned>(

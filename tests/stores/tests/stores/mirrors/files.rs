@@ -2,12 +2,7 @@
 
 use std::{fs, sync::atomic::Ordering::SeqCst};
 
-use throng::{
-    durable::{Space, Transaction},
-    mirror::Mirror,
-    prelude::*,
-    readiness,
-};
+use throng::{mirror::Mirror, prelude::*, readiness};
 use throng_test_support::{HANG, Log, eventually, until};
 
 use super::desk::*;
@@ -39,11 +34,7 @@ async fn u84_a_changed_function_and_a_gap_are_corrected_before_the_first_query()
     desk.stop_mirror().await;
     desk.tickets.erase(&1).await.unwrap();
     desk.edit(2, "acme", "second").await;
-    let flood =
-        (0..1_000).fold(Transaction::new(), |all, _| all.remove(&Space::new("throng.items"), [1; 2_000]));
-    for _ in 0..10 {
-        desk.store.commit(flood.clone()).await.unwrap();
-    }
+    desk.flood_journal(10).await;
     desk.replace_mirror(definition(SCHEMA, &desk.tickets).version(2)).await;
     assert_eq!(desk.titles().await, ["second"]);
     for line in
@@ -66,6 +57,7 @@ async fn u85_another_schema_and_damage_replace_the_file_and_readiness_waits_for_
 
     for kept_bytes in [0, 5 * 4_096] {
         site.nodes[0].stop(desk.server, Exit::Shutdown, Some(HANG)).await.unwrap();
+        eventually("the file is closed", || !site.folder.join("desk.sqlite-wal").exists()).await;
         let mut bytes = fs::read(&path).unwrap();
         bytes[kept_bytes..].fill(7);
         fs::write(&path, bytes).unwrap();
@@ -92,16 +84,6 @@ async fn u85_a_file_of_version_1_is_kept() {
     assert_eq!(*found.allow_stale().timeout(HANG).all().await.unwrap(), [1]);
     backend.is_down.store(false, SeqCst);
     assert!(desk.titles().await.is_empty());
-}
-
-#[tokio::test]
-#[ignore]
-async fn write_fixture() {
-    let (site, _, desk) = start().await;
-    desk.comment(1, [0], "Łódź 申请退款").await;
-    desk.mirror.catch_up().await.unwrap();
-    site.nodes[0].stop(desk.server, Exit::Shutdown, Some(HANG)).await.unwrap();
-    fs::copy(site.folder.join("desk.sqlite"), "/tmp/version-1.sqlite").unwrap();
 }
 
 #[tokio::test]

@@ -8,6 +8,7 @@ use std::{
 };
 
 use throng::{prelude::*, store::shards::RebalanceOptions};
+use throng_durable::__private::Journals;
 use throng_shard_tests::servers::open_sharded;
 use throng_test_support::{HANG, Log, Rng};
 use tokio::time::sleep;
@@ -121,6 +122,30 @@ async fn u84_shards_join_and_leave_without_a_comparison() {
     assert_fails(count.all().await, r#"shard "three": its cable is cut"#);
     assert_fails(reader.mirror.catch_up().await, "its cable is cut");
     assert_eq!(count.allow_stale().all().await.unwrap()[0], model.0.len());
+}
+
+#[tokio::test(start_paused = true)]
+async fn u84_a_mirror_that_is_far_behind_misses_no_key_of_a_new_shard() {
+    let shards: [Observed; 3] = Default::default();
+    let node = Node::new("a");
+    let store = open_sharded(shards.each_ref().map(|shard| shard.open(&node))).await;
+    node.start(&store).await.unwrap();
+    let desk = Desk::start(&store, Path::new("unused")).await;
+    desk.edit(0, "acme", "first").await;
+    let mut journals = Journals::new(&store, vec!["tickets".into()], Default::default());
+    journals.read().await.unwrap();
+    desk.flood_journal(1).await;
+    store.sharding().unwrap().rebalance(&RebalanceOptions::default()).await.unwrap();
+    for id in 1..10 {
+        desk.edit(id, "acme", "later").await;
+    }
+    // The next read includes the spare shards.
+    sleep(Duration::from_secs(10)).await;
+    let mut keys = Vec::new();
+    for _ in 0..3 {
+        keys.extend(journals.read().await.unwrap().keys.into_iter().map(|(_, key)| key));
+    }
+    assert!((1..10).all(|id| keys.contains(&format!("tickets\0{id}").into_bytes())));
 }
 
 #[tokio::test(start_paused = true)]
