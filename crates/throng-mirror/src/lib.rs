@@ -20,6 +20,7 @@ mod schema;
 mod search;
 mod state;
 mod status;
+mod type_names;
 mod value;
 
 pub use self::{

@@ -91,7 +91,7 @@ fn cell_for(column: &Column, value: Value) -> Result<Value, String> {
         ColumnKind::Any | ColumnKind::Words => return Ok(cell),
         ColumnKind::Scope => return Ok(scope_token(&to_text(cell)).into()),
         ColumnKind::Integer => (cell.is_i64(), "INTEGER"),
-        // A decimal number serializes as text.
+        // The decimals of further crates serialize as text.
         ColumnKind::Real => (cell.as_str().is_none_or(|text| text.parse().is_ok_and(f64::is_finite)), "REAL"),
         ColumnKind::Text => (cell.is_string(), "TEXT"),
     };

@@ -20,6 +20,8 @@ pub(crate) struct Table {
     pub(crate) columns: Vec<Column>,
     pub(crate) insert: String,
     pub(crate) delete: String,
+    /// Whether FTS5 keeps only the stems of its words.
+    pub(crate) has_stems: bool,
 }
 
 pub(crate) struct Column {
@@ -101,6 +103,7 @@ impl Table {
             columns.push(Column { name, kind });
         }
         Ok(Table {
+            has_stems: false,
             name: name.to_owned(),
             insert: format!(
                 "INSERT OR ABORT INTO \"{name}\" VALUES ({})",
@@ -133,7 +136,7 @@ impl Table {
     fn of_words(scratch: &Connection, name: &str) -> Checked<Table> {
         const UNSUPPORTED: &str = "a virtual table has to use fts5, with an indexed column, and without `content`, `detail` and `trigram`";
         let mut table = Table::new(scratch, name)?;
-        let words = Vec::from_iter((0..table.columns.len()).map(|index| format!("w{index} w")));
+        let words = Vec::from_iter((0..table.columns.len()).map(|index| format!("w{index} w cats")));
         scratch.execute(&table.insert, params_from_iter(&words)).map_err(|_| UNSUPPORTED)?;
         let first_columns = texts(scratch, &format!("SELECT * FROM \"{name}\"(?) ORDER BY rank"), "w");
         if !first_columns.is_ok_and(|found| found == words[..1]) {
@@ -149,6 +152,7 @@ impl Table {
                 (false, false) => ColumnKind::Any,
             };
         }
+        table.has_stems = !texts(scratch, &format!("SELECT '' FROM \"{name}\"(?)"), "cat")?.is_empty();
         if table.has_words() { Ok(table) } else { Err(UNSUPPORTED.into()) }
     }
 }

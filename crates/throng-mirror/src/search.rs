@@ -39,7 +39,8 @@ pub(crate) fn add_functions(connection: &Connection) -> rusqlite::Result<()> {
         })?;
         connection.create_scalar_function(name, 2, flags(), move |context| {
             let words = expression(&text(context, 0), last_word);
-            Ok(format!("({SCOPE}:\"{}\" AND {words})", scope_token(&text(context, 1))))
+            // A column's name before this applies only to the words.
+            Ok(format!("{words} AND {SCOPE}:\"{}\"", scope_token(&text(context, 1))))
         })?;
     }
     connection.create_scalar_function("sort_key", 1, flags(), move |context| Ok(fold(&text(context, 0))))

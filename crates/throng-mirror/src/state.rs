@@ -44,7 +44,7 @@ pub(crate) struct State {
     pub(crate) table_versions: Vec<u64>,
     /// Whether the first comparison of the file has ended.
     pub(crate) is_built: bool,
-    /// Whether no required comparison runs.
+    /// Whether no comparison runs for which queries wait.
     pub(crate) is_complete: bool,
     /// The rows have all calls that were answered before this request.
     pub(crate) answered: u64,
@@ -96,6 +96,7 @@ impl Shared {
             Some(failure) => failure,
             None if !state.is_built => format!("it is being built, and has {compared} states and items so far"),
             None if !state.is_complete => format!("it is being compared with the store, and has checked {compared} states and items"),
+None if state.waiting_keys == 0 => format!("its last step began {:.0?} ago; the store or this machine is slow", state.lag()),
             None => format!(
                 "it is {:.0?} and {} keys behind the store; let bulk work call `catch_up`, or use `allow_stale`",
                 state.lag(),

@@ -94,13 +94,14 @@ fn mirror_rows(Queries { shared, watches, .. }: &Queries) -> Vec<Row<1, 8>> {
         watches.len() as f64,
         watch_delay.as_secs_f64(),
     ];
+    let problem = state.summary.problem.as_ref().map(|problem| format!("lacks the rows of {problem}"));
     let warning = match &state.failure {
         Some(failure) => Some(failure.as_str()),
         None if !state.is_built => Some("building"),
         None if !state.is_complete => Some("comparing with the store"),
         None if state.lag() > LAG_MAX => Some("behind the store"),
         None if watch_delay > LAG_MAX => Some("watches are overloaded"),
-        None => state.summary.problem.as_deref(),
+        None => problem.as_deref(),
     };
     let row = Row::new([&shared.definition.name], values);
     vec![match warning {

@@ -5,6 +5,8 @@ use serde::Serialize;
 use serde_json::Value;
 use throng_durable::__private::hexadecimal;
 
+use crate::type_names::TypeNames;
+
 /// Spreads a tuple, a struct or a single value over named places: the columns of a row, or parameters.
 pub(crate) fn spread(values: Value, names: &[impl AsRef<str>]) -> Result<Vec<Value>, String> {
     let list = || Vec::from_iter(names.iter().map(AsRef::as_ref)).join(", ");
@@ -30,7 +32,51 @@ pub(crate) fn spread(values: Value, names: &[impl AsRef<str>]) -> Result<Vec<Val
 }
 
 pub(crate) fn to_json(values: impl Serialize) -> Result<Value, String> {
-    serde_json::to_value(values).map_err(|error| format!("a value has no form in SQL: {error}"))
+    let json =
+        serde_json::to_value(&values).map_err(|error| format!("a value has no form in SQL: {error}"))?;
+    comparable(json, TypeNames::of(&values))
+}
+
+fn comparable(mut values: Value, types: TypeNames) -> Result<Value, String> {
+    make_comparable(&mut values, types.whole)?;
+    for (index, (name, rust_type)) in types.fields.into_iter().enumerate() {
+        let field = if name.is_empty() { values.get_mut(index) } else { values.get_mut(name) };
+        if let Some(field) = field {
+            make_comparable(field, rust_type)?;
+        }
+    }
+    Ok(values)
+}
+
+/// The JSON of decimals and times would sort as text.
+fn make_comparable(value: &mut Value, rust_type: &str) -> Result<(), String> {
+    let path = rust_type.split('<').next().unwrap_or_default();
+    let Some((library, rest)) = path.split_once(':') else { return Ok(()) };
+    let name = rest.rsplit(':').next().unwrap_or_default();
+    let refusal = || {
+        format!(
+            "SQL cannot compare this `{library}::{name}`; pass a time in UTC of jiff or chrono, or a number"
+        )
+    };
+    *value = match (library, name, value.as_str()) {
+        ("bigdecimal" | "rust_decimal", _, Some(text)) => text.parse::<f64>().map_err(|_| refusal())?.into(),
+        ("jiff", "Timestamp", Some(text)) | ("chrono", "DateTime", Some(text)) => {
+            sqlite_time(text).ok_or_else(refusal)?.into()
+        }
+        ("jiff", "SignedDuration" | "Span" | "Zoned", _) | ("chrono" | "time", _, None) => {
+            return Err(refusal());
+        }
+        ("time", "Duration" | "OffsetDateTime", _) => return Err(refusal()),
+        _ => return Ok(()),
+    };
+    Ok(())
+}
+
+/// It has the space of SQLite's `datetime()`. Unlike a `Z`, a `+` sorts before a fraction of a second.
+fn sqlite_time(text: &str) -> Option<String> {
+    let (date, time) = text.strip_suffix('Z')?.split_once('T')?;
+    let time = if time.contains('.') { time.trim_end_matches('0') } else { time };
+    Some(format!("{date} {time}+00:00"))
 }
 
 /// Returns null, an `i64`, a float or a text. Lists and maps become JSON.

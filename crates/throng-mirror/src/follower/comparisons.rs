@@ -13,10 +13,23 @@ use crate::{
 };
 
 const INTERVAL: Duration = Duration::from_hours(24);
-/// A required comparison writes this many pages at once, because each commit rewrites much of each index.
+/// Any start may have changed a row function. This many states and items take a second or two.
+const AWAITED_AFTER_START: u64 = 100_000;
+/// An awaited comparison writes this many pages at once, because each commit rewrites much of each index.
 const PAGES_PER_COMMIT: usize = 20;
 /// Other comparisons pause for this multiple of the time of their last step.
 const PAUSE_PER_STEP_TIME: u32 = 4;
+
+impl Comparison {
+    /// Whether fresh queries wait for it.
+    pub(super) fn is_awaited(&self) -> bool {
+        match self.kind {
+            ComparisonKind::Required => true,
+            ComparisonKind::AfterStart => self.compared < AWAITED_AFTER_START,
+            ComparisonKind::Routine => false,
+        }
+    }
+}
 
 impl Follower<'_> {
     pub(super) fn begin_comparison(&mut self, kind: ComparisonKind) {
@@ -53,7 +66,7 @@ impl Follower<'_> {
             return Ok(());
         };
         let ranges = read_pages(&self.shared.definition, &mut comparison).await?;
-        let is_required = comparison.kind == ComparisonKind::Required;
+        let is_awaited = comparison.is_awaited();
         let has_ended = comparison.cursors.iter().all(Option::is_none);
         let compared = comparison.compared;
         self.progress.comparison = Some(comparison);
@@ -63,7 +76,7 @@ impl Follower<'_> {
             self.end_comparison();
             return self.write(Vec::new()).await;
         }
-        if !is_required {
+        if !is_awaited {
             self.comparison_due = Instant::now() + PAUSE_PER_STEP_TIME * began.elapsed();
         }
         Ok(())
@@ -117,9 +130,7 @@ async fn read_pages(
             bytes += bytes_of(&range);
             ranges.push((index, range));
         }
-        let has_room = comparison.kind == ComparisonKind::Required
-            && ranges.len() < PAGES_PER_COMMIT
-            && bytes < BATCH_BYTES_MAX;
+        let has_room = comparison.is_awaited() && ranges.len() < PAGES_PER_COMMIT && bytes < BATCH_BYTES_MAX;
         if !has_room || comparison.cursors.iter().all(Option::is_none) {
             return Ok(ranges);
         }

@@ -22,7 +22,7 @@ use tokio::{
 
 use self::backlog::Backlog;
 use crate::{
-    file::{ComparisonKind, FileError, Location, MirrorFile, Opening, Place, Progress},
+    file::{Comparison, ComparisonKind, FileError, Location, MirrorFile, Opening, Place, Progress},
     state::{LAG_MAX, Shared},
 };
 
@@ -231,7 +231,7 @@ impl<'a> Follower<'a> {
             state.is_built = self.progress.is_built;
             state.is_complete = false;
             if let Some((request, time)) = self.fresh
-                && self.comparison_kind() != Some(ComparisonKind::Required)
+                && !self.progress.comparison.as_ref().is_some_and(Comparison::is_awaited)
             {
                 assert!(state.is_built, "a new file has a gap, which requires a comparison");
                 state.is_complete = true;

@@ -10,7 +10,10 @@ use rusqlite::{
 };
 use serde_json::Value;
 
-use super::{Request, text::has_raw_search};
+use super::{
+    Request,
+    text::{has_prefix_of_stems, has_raw_search},
+};
 use crate::{
     file::Place,
     schema::{ColumnKind, Schema, describe},
@@ -86,6 +89,10 @@ impl Reader {
         }
         if statement.get_status(StatementStatus::Run) == 0 && has_raw_search(&self.schema, &request.sql) {
             return Err(ReadError::Invalid(RAW_SEARCH.to_owned()));
+        }
+        if has_prefix_of_stems(&self.schema, &request.sql) {
+            let cause = "`search_prefix` would miss words in a table with `porter`; use `search_words`";
+            return Err(ReadError::Invalid(cause.to_owned()));
         }
         for (index, cell) in parameters(&statement, request).map_err(ReadError::Invalid)?.iter().enumerate() {
             statement.raw_bind_parameter(index + 1, to_sql(cell))?;

@@ -38,3 +38,10 @@ pub(super) fn has_raw_search(schema: &Schema, sql: &str) -> bool {
 pub(crate) fn one_line(sql: &str) -> String {
     Vec::from_iter(sql.split_whitespace()).join(" ")
 }
+
+/// The stem of "running" does not begin with "runn".
+pub(super) fn has_prefix_of_stems(schema: &Schema, sql: &str) -> bool {
+    let names = || sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    let has = |name: &str| names().any(|word| word.eq_ignore_ascii_case(name));
+    schema.tables.iter().any(|table| table.has_stems && has(&table.name) && has("search_prefix"))
+}

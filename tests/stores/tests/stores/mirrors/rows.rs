@@ -114,3 +114,29 @@ async fn u91_a_function_that_fails_for_most_values_fails_each_query() {
         assert_fails(desk.mirror.query::<u32>("SELECT id FROM tickets", ()).all().await, cause);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn u83_decimals_and_times_compare_by_their_values_or_are_refused() {
+    #[derive(Serialize)]
+    struct Price(Decimal);
+    let desk = Desk::in_memory().await;
+    assert_eq!(desk.select::<bool>("SELECT 9.5 + 1 > ?", Some(&Price(5.into()))).await, [true]);
+    let times = ["00", "00.5", "00.55"]
+        .map(|seconds| format!("2027-03-01T10:00:{seconds}Z").parse::<jiff::Timestamp>().unwrap());
+    let half: chrono::DateTime<chrono::Utc> = times[1].to_string().parse().unwrap();
+    let order = "SELECT ?1 < ?2 AND ?2 < ?3 AND ?3 < datetime(?1, '+1 second')";
+    assert_eq!(desk.select::<bool>(order, times).await, [true]);
+    assert_eq!(
+        desk.select::<chrono::DateTime<chrono::Utc>>("SELECT ?1 WHERE ?1 = ?2", (half, times[1])).await,
+        [half]
+    );
+
+    let local: chrono::DateTime<chrono::FixedOffset> = "2027-03-01T10:00:00+01:00".parse().unwrap();
+    for query in [
+        desk.mirror.query::<String>("SELECT ?", local),
+        desk.mirror.query("SELECT ?", (time::OffsetDateTime::UNIX_EPOCH,)),
+        desk.mirror.query("SELECT ?", jiff::SignedDuration::ZERO),
+    ] {
+        assert_fails(query.all().await, "SQL cannot compare");
+    }
+}

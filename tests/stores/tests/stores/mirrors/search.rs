@@ -38,6 +38,8 @@ async fn u88_no_typed_text_fails_or_leaves_its_scope() {
     }
     let sql = "SELECT ticket FROM words(search_words(?1, ?2)) UNION SELECT ticket FROM words(search_prefix(?1, ?2))";
     assert_eq!(desk.select::<u32>(sql, ("refund", "acme")).await, [0]);
+    let in_column = "SELECT ticket FROM words('body:' || search_words(?1, ?2))";
+    assert_eq!(desk.select::<u32>(in_column, ("refund", "acme")).await, [0]);
     for nothing in ["", " ", "*", "acme", "🙂"] {
         assert_eq!(desk.select::<u32>(sql, (nothing, "acme")).await, [0_u32; 0]);
     }
@@ -51,4 +53,16 @@ async fn u88_no_typed_text_fails_or_leaves_its_scope() {
         typed.extend(char::from_u32(rng.below(0x2_0000)));
         assert!(matches!(desk.select::<u32>(sql, (&typed, "acme")).await[..], [] | [0]), "{typed:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn u88_stems_match_whole_words_and_refuse_prefixes() {
+    let mut desk = Desk::in_memory().await;
+    desk.replace_mirror(definition(&SCHEMA.replace("body", "body, tokenize = porter"), &desk.tickets)).await;
+    desk.comment(1, [0], "running").await;
+    assert_eq!(desk.search("runs").await, [1]);
+    assert_fails(
+        desk.mirror.query::<u32>("SELECT ticket FROM words(search_prefix(?))", "runn").all().await,
+        "`porter`",
+    );
 }
