@@ -160,7 +160,8 @@ fn command(invocation: &Invocation) -> Command {
         Program::Unshare => Command::new("unshare"),
     };
     command.args(&invocation.arguments);
-    // For tests that start a browser.
+    // For tests that start a browser or a server.
+    command.envs(Tool::Mailpit.find().map(|mailpit| ("MAILPIT", mailpit)));
     command.envs(Tool::SeaweedFs.find().map(|weed| ("WEED", weed)));
     command.envs(Tool::Chromium.find().map(|chromium| ("CHROMIUM", chromium)));
     command.envs(invocation.environment.iter().map(|(variable, value)| (variable, value)));

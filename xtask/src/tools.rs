@@ -26,6 +26,8 @@ pub(crate) enum Tool {
     Age,
     /// An S3 server.
     SeaweedFs,
+    /// A mail server.
+    Mailpit,
     Curl,
     Node,
     Npm,
@@ -76,6 +78,7 @@ impl Tool {
             Tool::MdBook => &["mdbook"],
             Tool::Age => &["age"],
             Tool::SeaweedFs => &["weed"],
+            Tool::Mailpit => &["mailpit"],
             Tool::Curl => &["curl"],
             Tool::Node => &["node"],
             Tool::Npm => &["npm"],
@@ -113,7 +116,9 @@ impl Tool {
 
     fn debian_package(self) -> Option<&'static str> {
         Some(match self {
-            Tool::CargoDeny | Tool::MdBook | Tool::Micromamba | Tool::SeaweedFs => return None,
+            Tool::CargoDeny | Tool::MdBook | Tool::Micromamba | Tool::SeaweedFs | Tool::Mailpit => {
+                return None;
+            }
             Tool::Age => "age",
             Tool::Curl => "curl",
             Tool::Node => "nodejs",
@@ -150,6 +155,7 @@ impl Tool {
             Tool::CargoDeny => "run `cargo install --locked cargo-deny`",
             Tool::MdBook => "run `cargo install --locked mdbook`",
             Tool::Age => "install age (https://age-encryption.org)",
+            Tool::Mailpit => "install Mailpit 1.30, or micromamba, which then gets it from conda-forge",
             Tool::SeaweedFs => "install SeaweedFS 4.18, or micromamba, which then gets it from conda-forge",
             Tool::Curl => "install curl (https://curl.se)",
             Tool::Node => "install Node.js 20 or later (https://nodejs.org)",
@@ -202,6 +208,7 @@ impl Tool {
                 vec![into_folder(workspace::cargo("install --locked --debug cargo-deny@0.19.0 --root"))]
             }
             Tool::MdBook => vec![from_conda_forge("mdbook", "0.5.2")],
+            Tool::Mailpit => vec![from_conda_forge("mailpit", "1.30")],
             Tool::SeaweedFs => vec![from_conda_forge("seaweedfs", "4.18")],
             Tool::DockerfileUtils => {
                 vec![into_folder(command(
@@ -228,8 +235,8 @@ impl Tool {
         // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.
         let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
         let debian = postgres.map(|version| version.path().join("bin")).chain([PathBuf::from("/usr/sbin")]);
-        let installed =
-            ["bin", "mdbook/bin", "seaweedfs/bin"].map(|bin| workspace::target().join(INSTALLED).join(bin));
+        let installed = ["bin", "mailpit/bin", "mdbook/bin", "seaweedfs/bin"]
+            .map(|bin| workspace::target().join(INSTALLED).join(bin));
         let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).chain(installed).collect();
         let mut candidates =
             self.commands().iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));

@@ -14,6 +14,7 @@ Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--store
   full           calls as applications make them, among a million keys, beside PostgreSQL (12 minutes a round)
   growth         those calls and a start after kill -9, with ten times the keys; needs 25 GB on disk (20 minutes)
   backups        those calls with and without a continuous backup to a folder (6 minutes a round)
+  files          memory and calls during ten uploads of 100 MB, once (3 minutes)
   one-node       beside Mnesia and a table on disk; needs Erlang/OTP 25 or later with Mnesia (2 minutes)
   three-nodes    writes, reads, large states and latency beside etcd; needs etcd 3.4 or later (4 minutes)
   failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
@@ -27,7 +28,7 @@ Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--store
 
   --rounds N     measurements of each figure (5); the tables show their median and range
   --megabytes N  the data of `large` (2000)
-  --store KIND   the store of `full` and `growth`: `voter` as in new projects (the default), `voters` or `folder`
+  --store KIND   the store of the first four: `voter` as in new projects (the default), `voters` or `folder`
   --quick        a tenth of the time and the keys, and 50 MB: shows that everything works, not how fast it is
 
 Without a part, it measures all.";
@@ -69,6 +70,7 @@ pub(super) enum Part {
     Full,
     Growth,
     Backups,
+    Files,
     OneNode,
     ThreeNodes,
     Failures,
@@ -81,10 +83,11 @@ pub(super) enum Part {
     Large,
 }
 
-const PARTS: [(&str, Part); 13] = [
+const PARTS: [(&str, Part); 14] = [
     ("full", Part::Full),
     ("growth", Part::Growth),
     ("backups", Part::Backups),
+    ("files", Part::Files),
     ("one-node", Part::OneNode),
     ("three-nodes", Part::ThreeNodes),
     ("failures", Part::Failures),

@@ -72,6 +72,7 @@ fn compare(options: &Options) -> Result<(), Failure> {
         match part {
             Part::Full => postgres::full::run(options)?,
             Part::Backups => postgres::full::backups::run(options)?,
+            Part::Files => postgres::full::files::run(options)?,
             Part::Growth => postgres::full::growth::run(options)?,
             Part::OneNode => comparison::run(options)?,
             Part::ThreeNodes => replicated::rates::run(options)?,

@@ -15,6 +15,8 @@ mod backups;
 mod builder;
 mod commands;
 mod durable;
+#[cfg(feature = "files")]
+mod files;
 #[cfg(feature = "mirror")]
 mod mirror;
 mod monitoring;

@@ -11,6 +11,7 @@ use std::{
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_cluster::Cluster;
+use throng_config::Secret;
 use throng_durable::{Durable, Persist, Store};
 use throng_jobs::Jobs;
 use throng_pubsub::{Presence, PubSub};
@@ -155,6 +156,11 @@ impl Parts {
     /// The address that users open, without a final slash.
     pub fn url(&self) -> &str {
         &self.url
+    }
+
+    /// The setting `mail_url`, for the application's mailer. It has a password.
+    pub fn mail_url(&self) -> Option<&Secret> {
+        self.settings.mail_url.as_ref()
     }
 
     fn begin(&mut self, id: TypeId, name: &'static str) -> Result<(), AppError> {

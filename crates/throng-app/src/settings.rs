@@ -37,6 +37,9 @@ pub(crate) struct Settings {
     pub(crate) store: StoreSettings,
     pub(crate) shards: BTreeMap<String, StoreSettings>,
     pub(crate) backup: Option<BackupSettings>,
+    #[cfg(feature = "files")]
+    pub(crate) files: throng_files::FileOptions,
+    pub(crate) mail_url: Option<Secret>,
     pub(crate) web: WebSettings,
 }
 
@@ -51,6 +54,10 @@ struct Written<T> {
     #[serde(default)]
     shards: BTreeMap<String, StoreSettings>,
     backup: Option<BackupSettings>,
+    #[cfg(feature = "files")]
+    #[serde(default)]
+    files: throng_files::FileOptions,
+    mail_url: Option<Secret>,
     web: WebSettings,
     app: T,
 }
@@ -132,7 +139,20 @@ pub(crate) fn load<T>(name: &'static str, sources: Sources, values: &mut Values)
 where
     T: DeserializeOwned + Send + Sync + 'static,
 {
-    let Written::<T> { production, node, log, cluster, store, shards, backup, web, app } = sources.load()?;
+    let Written::<T> {
+        production,
+        node,
+        log,
+        cluster,
+        store,
+        shards,
+        backup,
+        #[cfg(feature = "files")]
+        files,
+        mail_url,
+        web,
+        app,
+    } = sources.load()?;
     if values.get::<Config<T>>().is_none() {
         values.insert(Config::new(app));
     }
@@ -147,6 +167,9 @@ where
         store,
         shards,
         backup,
+        #[cfg(feature = "files")]
+        files,
+        mail_url,
         web,
     })
 }

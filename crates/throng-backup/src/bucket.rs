@@ -1,6 +1,6 @@
 //! A folder or an S3 bucket, with bounded waits.
 
-use std::{env, error::Error, iter, path, sync::Arc, time::Duration};
+use std::{env, error::Error, fmt::Display, iter, path, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt, stream};
 use object_store::{
@@ -28,6 +28,12 @@ const DOWNLOAD_ATTEMPTS: usize = 4;
 const PROBE: &str = "probe";
 const NO_KEYS: &str = "the bucket needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add \
     `credentials=role` to the URL's query for the role of an AWS machine";
+
+/// The id of a store, or the name of the folder of files.
+pub(crate) trait FolderName: Display + Copy + Send + Sync {}
+
+impl FolderName for StoreId {}
+impl FolderName for &str {}
 
 #[derive(Clone)]
 pub(crate) struct Bucket {
@@ -64,7 +70,12 @@ impl Bucket {
         }
     }
 
-    pub(crate) async fn put(&self, store: StoreId, name: &str, bytes: Vec<u8>) -> Result<(), BackupsError> {
+    pub(crate) async fn put(
+        &self,
+        folder: impl FolderName,
+        name: &str,
+        bytes: Vec<u8>,
+    ) -> Result<(), BackupsError> {
         let put = async {
             // Otherwise a disk that is not mounted would be replaced by the store's own disk.
             if self.is_folder
@@ -74,7 +85,7 @@ impl Bucket {
                     .failure("the folder is missing or forbidden; create it, or mount its disk".to_owned()));
             }
             self.objects
-                .put(&self.folder(store).join(name), bytes.into())
+                .put(&self.folder(folder).join(name), bytes.into())
                 .await
                 .map(drop)
                 .map_err(|error| self.error(error))
@@ -94,13 +105,13 @@ impl Bucket {
     /// As [`put`](Self::put), and keeps trying, because a failure would waste the earlier objects of its point.
     pub(crate) async fn put_further(
         &self,
-        store: StoreId,
+        folder: impl FolderName,
         name: &str,
         bytes: Vec<u8>,
     ) -> Result<(), BackupsError> {
         let began = Instant::now();
         loop {
-            match self.put(store, name, bytes.clone()).await {
+            match self.put(folder, name, bytes.clone()).await {
                 Err(_) if !self.is_folder && began.elapsed() + RETRY_TIME < UPLOAD_TIMEOUT => {
                     sleep(RETRY_PAUSE).await
                 }
@@ -112,27 +123,27 @@ impl Bucket {
     /// As [`get`](Self::get). The client itself does not retry a download that has stalled.
     pub(crate) async fn download(
         &self,
-        store: StoreId,
+        folder: impl FolderName,
         name: &str,
         bytes_max: usize,
     ) -> Result<Option<Vec<u8>>, BackupsError> {
         for _ in 1..DOWNLOAD_ATTEMPTS {
-            if let Ok(object) = self.get(store, name, bytes_max).await {
+            if let Ok(object) = self.get(folder, name, bytes_max).await {
                 return Ok(object);
             }
             sleep(RETRY_PAUSE).await;
         }
-        self.get(store, name, bytes_max).await
+        self.get(folder, name, bytes_max).await
     }
 
     /// Returns `None` if the object is missing. It stops reading soon after `bytes_max`.
-    async fn get(
+    pub(crate) async fn get(
         &self,
-        store: StoreId,
+        folder: impl FolderName,
         name: &str,
         bytes_max: usize,
     ) -> Result<Option<Vec<u8>>, BackupsError> {
-        let object = match self.objects.get(&self.folder(store).join(name)).await {
+        let object = match self.objects.get(&self.folder(folder).join(name)).await {
             Err(object_store::Error::NotFound { .. }) => return Ok(None),
             object => object.map_err(|error| self.error(error))?,
         };
@@ -147,10 +158,10 @@ impl Bucket {
     }
 
     /// Some providers accept an upload, and store something else.
-    pub(crate) async fn probe(&self, store: StoreId) -> Result<(), BackupsError> {
+    pub(crate) async fn probe(&self, folder: impl FolderName) -> Result<(), BackupsError> {
         let text = b"Throng writes and reads this object to test the bucket.\n";
-        self.put(store, PROBE, text.into()).await?;
-        match self.within(UPLOAD_TIMEOUT, self.get(store, PROBE, text.len())).await? {
+        self.put(folder, PROBE, text.into()).await?;
+        match self.within(UPLOAD_TIMEOUT, self.get(folder, PROBE, text.len())).await? {
             Some(read) if read == text => Ok(()),
             _ => Err(self.failure("an object does not read back as it was written".to_owned())),
         }
@@ -164,10 +175,10 @@ impl Bucket {
 
     pub(crate) async fn list(
         &self,
-        store: StoreId,
+        folder: impl FolderName,
         mut visit: impl FnMut(ObjectMeta),
     ) -> Result<(), BackupsError> {
-        let folder = self.folder(store);
+        let folder = self.folder(folder);
         let mut objects = self.objects.list(Some(&folder));
         let mut count = 0_u64;
         let mut has_probe = false;
@@ -191,8 +202,12 @@ impl Bucket {
         Ok(())
     }
 
-    pub(crate) async fn delete(&self, store: StoreId, names: Vec<String>) -> Result<(), BackupsError> {
-        let folder = self.folder(store);
+    pub(crate) async fn delete(
+        &self,
+        folder: impl FolderName,
+        names: Vec<String>,
+    ) -> Result<(), BackupsError> {
+        let folder = self.folder(folder);
         let paths = stream::iter(names).map(move |name| Ok(folder.clone().join(name)));
         let mut results = self.objects.delete_stream(paths.boxed());
         while let Some(result) = results.next().await {
@@ -204,8 +219,8 @@ impl Bucket {
         Ok(())
     }
 
-    fn folder(&self, store: StoreId) -> Path {
-        self.root.clone().join(store.to_string())
+    fn folder(&self, folder: impl FolderName) -> Path {
+        self.root.clone().join(folder.to_string())
     }
 
     /// The innermost error is the cause, such as a refused connection. Of a server's XML it keeps the code
@@ -278,6 +293,6 @@ fn variable(name: &str) -> Option<String> {
     Some(env::var(name).ok()?.trim().to_owned()).filter(|value| !value.is_empty())
 }
 
-fn invalid_url(cause: impl std::fmt::Display) -> BackupsError {
-    invalid(format_args!("invalid `url` of the backups: {cause}"))
+fn invalid_url(cause: impl Display) -> BackupsError {
+    invalid(format_args!("invalid `url`: {cause}"))
 }

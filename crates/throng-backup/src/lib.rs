@@ -11,6 +11,7 @@ mod archive;
 mod bucket;
 mod catalog;
 mod error;
+mod file_bucket;
 mod keys;
 mod location;
 mod name;
@@ -27,12 +28,13 @@ pub use self::{
     uploader::{Backups, BackupsServer},
 };
 
-/// For the console and the `throng` command. Not public API: it may change in any release.
+/// For stored files, the console and the `throng` command. Not public API: it may change in any release.
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
         archive::{Archive, Progress},
         catalog::{Catalog, Stretch},
+        file_bucket::FileBucket,
         keys::{PrivateKey, generate_key},
         location::is_url,
         name::{Point, PointId},

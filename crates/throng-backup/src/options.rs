@@ -53,6 +53,12 @@ impl BackupOptions {
         self.open().map(drop)
     }
 
+    /// How long a point can stay in the bucket.
+    #[doc(hidden)]
+    pub fn longest_retention(&self) -> Duration {
+        self.retention.saturating_add(self.base_interval.saturating_mul(2))
+    }
+
     pub(crate) fn open(&self) -> Result<(Bucket, PublicKeys), BackupsError> {
         if !(INTERVAL_MIN..=INTERVAL_MAX).contains(&self.interval) {
             return Err(invalid("`interval` has to be between 10 ms and an hour"));

@@ -64,13 +64,16 @@ pub mod hosts {
 pub mod __private {
     pub use crate::{
         backup::{
-            BACKUPS, BackupStatus, PartialBackup, consume_backup, is_trial_copy, trial_copy, write_backup,
+            BACKUPS, BackupStatus, PartialBackup, consume_backup, is_trial_copy, paced, trial_copy,
+            write_backup,
         },
+        cleanup::files::{FileEraser, add_file_eraser, files_held_by, flush_file_links},
         context::{handler_effect_id, handler_key, part_with_cause},
         events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput, outbox_effect_id},
         format::{
             Blob, Checkpoint, Feed, decode, encode,
             exact_json::to_exact_json,
+            files::{FILE_ERASURES, FILE_OWNERS, FileKey, OWNED_FILES},
             json::{decode as to_json, hexadecimal},
         },
         inspect::{
@@ -89,7 +92,7 @@ pub mod __private {
         },
         simulated_disk::SimulatedFile,
         store::{
-            JournalKey, JournalPage, JournalPosition, JournalSpace, LogPosition, MemoryJournal,
+            FileError, JournalKey, JournalPage, JournalPosition, JournalSpace, LogPosition, MemoryJournal,
             PositionedExport, Rank, Scan, ShardAccess, is_full_page, journal_keys, store_local,
         },
         table::{

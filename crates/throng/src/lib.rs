@@ -83,6 +83,9 @@ pub use throng_durable::events;
 #[cfg(feature = "erlang")]
 #[doc(inline)]
 pub use throng_erlang as erlang;
+#[cfg(feature = "files")]
+#[doc(inline)]
+pub use throng_files as files;
 #[doc(inline)]
 pub use throng_flow as flow;
 #[cfg(feature = "jobs")]

@@ -97,6 +97,6 @@ impl Job for Notify {
         let Some(to) = shop.accounts.email(&order.user).await? else { return Ok(()) };
         let subject = format!("{outcome:?}: your order {}", order.id);
         let text = format!("{}, for {}.", order.cart.dish, euros(order.cents));
-        shop.mailer.send(Mail { to, subject, text, idempotency_key: job.idempotency_key() }).await
+        Mail::new(to, subject, text).run(&shop.mailer, job).await
     }
 }

@@ -36,7 +36,7 @@ impl Job for Report {
         for to in shop.settings.staff.clone() {
             let subject = format!("The sales of {day}");
             let idempotency_key = format!("report {day} {to}");
-            shop.mailer.send(Mail { to, subject, text: text.clone(), idempotency_key }).await?;
+            shop.mailer.send(Mail { idempotency_key, ..Mail::new(to, subject, &text) }).await?;
         }
         Ok(text)
     }

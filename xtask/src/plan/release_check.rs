@@ -96,7 +96,7 @@ fn package_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-pub(super) const PACKAGES: [&str; 33] = [
+pub(super) const PACKAGES: [&str; 34] = [
     "throng",
     "throng-app",
     "throng-backup",
@@ -109,6 +109,7 @@ pub(super) const PACKAGES: [&str; 33] = [
     "throng-durable",
     "throng-erlang",
     "throng-etf",
+    "throng-files",
     "throng-flow",
     "throng-jobs",
     "throng-live",

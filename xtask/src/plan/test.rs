@@ -64,6 +64,8 @@ fn busy_steps() -> Vec<Step> {
                 Tool::SystemdAnalyze,
                 Tool::DockerfileUtils,
                 Tool::KubernetesValidate,
+                Tool::Mailpit,
+                Tool::Openssl,
                 Tool::Postgres,
             ],
             work: Work::Tests(vec![

@@ -18,6 +18,10 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng-dashboard",
         &["throng-durable", "throng-jobs", "throng-observer", "throng-runtime", "throng-web"],
     ),
+    (
+        "throng-files",
+        &["throng-backup", "throng-config", "throng-durable", "throng-live", "throng-runtime", "throng-web"],
+    ),
     ("throng-mirror", &["throng-durable", "throng-runtime", "throng-store"]),
     ("throng-backup", &["throng-config", "throng-durable", "throng-runtime"]),
     (
@@ -35,6 +39,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng-cli",
         &[
             "throng-backup",
+            "throng-files",
             "throng-cluster",
             "throng-console",
             "throng-durable",
@@ -66,6 +71,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng-app",
         &[
             "throng-backup",
+            "throng-files",
             "throng-cluster",
             "throng-config",
             "throng-console",
@@ -112,6 +118,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "throng-app",
             "throng-backup",
+            "throng-files",
             "throng-cluster",
             "throng-config",
             "throng-console",

@@ -150,7 +150,8 @@ impl GenServer for BackupsServer {
         *store_local::<OwnBucket>(&backups.store).0.lock() = Some(backups.bucket.clone());
         let location = Some(backups.bucket.location.clone());
         let problem = Some("this node has not read the state of the backups yet".to_owned());
-        BackupStatus { location, problem, ..BackupStatus::default() }.report(&backups.store);
+        let retention = backups.options.longest_retention();
+        BackupStatus { location, problem, retention, ..BackupStatus::default() }.report(&backups.store);
         let (is_stopping, stop) = watch::channel(false);
         let uploader = ctx.spawn_link(async move |ctx| {
             ctx.set_label("backup uploader");

@@ -69,6 +69,7 @@ impl Record {
         BackupStatus {
             location: Some(self.location.clone()),
             restorable: self.state.newest.map(|(_, until)| until),
+            retention: options.longest_retention(),
             age_max: period.saturating_mul(2).saturating_add(LATENESS_MAX),
             problem: self.state.problem.clone(),
         }

@@ -21,8 +21,13 @@ use crate::new::{NewError, Templates, write_files};
 const TAKEN_PATHS: &str = "/account /forgot-password /live /log-in /log-out /metrics /password /session /sign-up /socket /socket-token";
 
 /// What accounts add to a manifest.
-const ACCOUNTS_LIBRARIES: [(&str, &str); 3] = [
+const ACCOUNTS_LIBRARIES: [(&str, &str); 5] = [
     ("argon2", r#""0.6""#),
+    (
+        "lettre",
+        r#"{ version = "0.11", default-features = false, features = ["aws-lc-rs", "builder", "rustls-native-certs", "smtp-transport", "tokio1-rustls"] }"#,
+    ),
+    ("percent-encoding", r#""2.3""#),
     ("sha2", r#"{ version = "0.11", default-features = false }"#),
     ("unicode-normalization", r#""0.1""#),
 ];

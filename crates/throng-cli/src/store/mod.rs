@@ -5,6 +5,7 @@ mod command;
 pub(crate) mod confirmation;
 mod destination;
 mod export;
+mod file_buckets;
 pub(crate) mod folder;
 mod indexes;
 mod interrupts;

@@ -9,6 +9,7 @@ use throng_runtime::Node;
 
 use super::{
     destination::{Destination, NewStore, check_apart},
+    file_buckets::{FilesArgs, list_missing},
     interrupts::Interrupts,
     output::Output,
     source::{PointArgs, Source},
@@ -38,6 +39,8 @@ pub(super) struct RestoreArgs {
     /// SQL projections or backups.
     #[arg(long)]
     trial: bool,
+    #[command(flatten)]
+    files: FilesArgs,
 }
 
 /// The stores that a restore fills.
@@ -68,7 +71,14 @@ pub(super) async fn run(
         stores.shards.insert(0, (name, shard));
     }
     let store = stores.combine().await?;
-    let filled = stores.fill(&store, &source, args.trial, interrupts, output).await;
+    let filled = stores.fill(&store, &source, args.trial, &mut interrupts, output).await;
+    let mut missing_files = None;
+    if filled.is_ok() {
+        missing_files = interrupts
+            .run(async { Ok(list_missing(&store, &args.files, output).await) })
+            .await
+            .unwrap_or_default();
+    }
     let closed = store.close().await.map_err(sanitize::error);
     let (size, uses_all) = filled?;
     closed?;
@@ -76,7 +86,7 @@ pub(super) async fn run(
         output.note(ONLY_HOME);
         stores.shards.clear();
     }
-    let json = stores.json(size, &source);
+    let json = stores.json(size, &source, missing_files);
     let report = stores.report(size)?;
     stores.publish()?;
     Ok(output.result(&json, || report)?)
@@ -105,7 +115,7 @@ impl NewStores {
         store: &Store,
         source: &Source,
         is_trial: bool,
-        mut interrupts: Interrupts,
+        interrupts: &mut Interrupts,
         output: &mut Output,
     ) -> Result<(BackupSize, bool), Box<dyn Error>> {
         let import = |snapshot| store.import(if is_trial { trial_copy(snapshot) } else { snapshot });
@@ -128,10 +138,14 @@ impl NewStores {
         self.home.publish()
     }
 
-    fn json(&self, size: BackupSize, source: &Source) -> String {
+    fn json(&self, size: BackupSize, source: &Source, missing_files: Option<Vec<String>>) -> String {
         let mut restored = self.home.json();
         restored["entries"] = size.entries.into();
         restored["bytes"] = size.bytes.into();
+        // It is null if they were not checked.
+        if missing_files != Some(Vec::new()) {
+            restored["missing_files"] = json!(missing_files);
+        }
         if let Some(point) = source.point() {
             restored["point"] = point;
         }

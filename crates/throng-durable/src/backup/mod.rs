@@ -26,7 +26,7 @@ use tokio::{
     task::{JoinHandle, spawn_blocking},
 };
 
-pub(crate) use self::paced::paced;
+pub use self::paced::paced;
 pub use self::{
     error::BackupError,
     partial_file::PartialBackup,

@@ -22,7 +22,8 @@ async fn export(store: &Store) -> Result<Box<dyn Snapshot>, StoreError> {
     Ok(paced(store, store.export().await?))
 }
 
-pub(crate) fn paced(store: &Store, pages: Box<dyn Snapshot>) -> Box<dyn Snapshot> {
+/// Makes the reads of a snapshot yield to calls.
+pub fn paced(store: &Store, pages: Box<dyn Snapshot>) -> Box<dyn Snapshot> {
     Box::new(PacedSnapshot { store: store.clone(), pages })
 }
 

@@ -31,6 +31,8 @@ pub struct BackupStatus {
     pub location: Option<String>,
     /// A restore has all commits until this time.
     pub restorable: Option<Timestamp>,
+    /// How long points stay, and therefore the files that they have.
+    pub retention: Duration,
     /// An older backup is overdue.
     pub age_max: Duration,
     /// Why the last attempt has failed, or why there is no backup.

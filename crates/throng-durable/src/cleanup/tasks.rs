@@ -8,7 +8,7 @@ use futures_util::future::try_join_all;
 use throng_runtime::{__private::warn_limited, Backoff};
 use tokio::{sync::Notify, time::timeout};
 
-use super::events;
+use super::{events, files};
 use crate::{
     event_log::WrittenFeeds,
     format::{
@@ -118,6 +118,7 @@ async fn finish(store: &Store, task: &Entry) -> Result<bool, StoreError> {
                     return Err(error);
                 }
             }
+            files::note_erasure(store, name, key).await?;
             remove_task(store, record_removal(store, name, key).await?, task).await?;
         }
         Some((kind, id, Cleanup::Events)) => {

@@ -3,6 +3,7 @@
 use throng_runtime::{__private::ServerGate, Exit};
 
 use crate::{
+    cleanup::files,
     format::StoredState,
     indexes::commit::ListWriter,
     process::{DurableError, OutputGate},
@@ -25,6 +26,11 @@ impl<S: Persist> ServerGate<S> for OutputGate {
         let mut changed = None;
         let mut entries = None;
         if needs_encoding && let Some((state, decoded)) = encode_state::<S>(server.state(), &before)? {
+            if let Some(links) = files::links(self, &before, &state.bytes)
+                && let Some(turn) = &mut self.lock().session.turn
+            {
+                turn.join(links)?;
+            }
             changed = Some(state);
             entries = Some(Entries::of::<S>(&self.queue.key, &decoded));
         }

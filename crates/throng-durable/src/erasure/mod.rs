@@ -27,7 +27,7 @@ pub(crate) use self::{
 };
 use crate::{
     calls::{DurableVia, send_call},
-    cleanup::{events, tasks},
+    cleanup::{events, files, tasks},
     event_log::projectors::projected_kind,
     format::{self, CLEANUP, Cleanup, Layout},
     indexes::status::forget_skipped,
@@ -142,6 +142,7 @@ async fn finish(store: &Store, name: &str, key: &str, wait: Option<ProjectorWait
     let Some(ProjectorWait { timeout, is_forced }) = wait else {
         tasks::finish_key(store, name, key).await?;
         forget_skipped(store, name, key).await?;
+        files::finish_erasure(store, name, key).await?;
         return Ok(());
     };
     if is_forced {

@@ -34,6 +34,7 @@ mod blob;
 mod call_log;
 mod events;
 pub(crate) mod exact_json;
+pub(crate) mod files;
 mod indexes;
 mod items;
 pub(crate) mod json;

@@ -8,7 +8,7 @@ use std::{fmt, mem, sync::Arc, time::Duration};
 use super::export::Lookup;
 use crate::{
     calls::{DurableVia, send_call},
-    cleanup::tasks,
+    cleanup::{files::link_writes, tasks},
     event_log::projectors::projected_kind,
     format::{
         self, CLEANUP, EXPIRY, EntryId, Expiry, ExpiryKey, Generation, ITEMS, LISTS, MESSAGES, MessageKey,
@@ -190,9 +190,19 @@ impl KeyWriter {
         let Namespace { store, name, .. } = &*self.0;
         let owner = (&**name, &*earlier.key);
         let mut generation = current.items().and(current.list.list.generation);
+        let [before, after] = [&current, earlier]
+            .map(|key| key.record.state.as_ref().map_or(&[][..], |state| &state.bytes[..]));
+        let links = link_writes(&self.0, &earlier.key, before, after);
         current.record.state.clone_from(&earlier.record.state);
         let mut transaction = current.write_record();
+        transaction.writes.extend(links);
         for (item, value) in items {
+            transaction.writes.extend(link_writes(
+                &self.0,
+                &earlier.key,
+                &[],
+                value.as_deref().unwrap_or_default(),
+            ));
             let generation = generation.get_or_insert_with(|| Generation(self.0.new_message_id()));
             let key = [generation.prefix(name, &earlier.key), item].concat();
             transaction.writes.push(Write { space: ITEMS.clone(), key, value });

@@ -9,7 +9,10 @@ use super::{
     view::{KnownRecord, Obstacle, View},
 };
 use crate::{
-    format::{self, MESSAGES, SlotId},
+    format::{
+        self, MESSAGES, SlotId,
+        files::{FILE_OWNERS, OWNED_FILES},
+    },
     store::{Condition, Revision, Space, StoreError, Transaction, Write},
 };
 
@@ -206,13 +209,14 @@ fn slot_of_condition(condition: &Condition) -> Option<SlotId<'_>> {
 }
 
 /// Chooses the outbox lane of a write for another shard, or returns `None` if the write cannot be relayed.
-/// Only posted messages and the writes of a `CommitPart` can take effect after their commit.
+/// Only posted messages, links of files and the writes of a `CommitPart` can take effect after their commit.
 fn lane_number(write: &Write, anchor: Option<SlotId<'_>>, sender: &Sender<'_>) -> Option<u8> {
     if is_message(write) {
         return Some(sender.lane);
     }
     let is_part = !write.space.has_feed() && !write.space.name().starts_with("throng.");
-    is_part.then_some(Lane::ordered_number(anchor?.slot))
+    let is_link = [&FILE_OWNERS, &OWNED_FILES].contains(&&write.space);
+    (is_part || is_link).then_some(Lane::ordered_number(anchor?.slot))
 }
 
 fn is_message(write: &Write) -> bool {

@@ -8,6 +8,7 @@ mod announcements;
 mod backend;
 mod error;
 mod fallback;
+mod file_error;
 mod group_commit;
 mod hints;
 mod increments;
@@ -44,6 +45,7 @@ pub use self::{
     announcements::Announcements,
     backend::{Backend, BackendFuture, Outcome, Snapshot, SnapshotPage, StoreId},
     error::StoreError,
+    file_error::FileError,
     hints::Hints,
     increments::{LogPosition, PositionedExport},
     journal::{JournalKey, JournalPage, JournalPosition, JournalSpace, MemoryJournal, journal_keys},

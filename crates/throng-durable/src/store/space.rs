@@ -25,7 +25,9 @@ impl Space {
         Space { name: name.into(), has_feed: true }
     }
 
-    pub(crate) const fn of_throng(name: &'static str) -> Space {
+    /// A space of one of Throng's own crates.
+    #[doc(hidden)]
+    pub const fn of_throng(name: &'static str) -> Space {
         Space { name: Cow::Borrowed(name), has_feed: false }
     }
 

@@ -77,6 +77,7 @@ fn of_unaccepted_call(reason: &str) -> HttpError {
 #[cfg(feature = "durable")]
 fn of_stored_data(error: &AnyError) -> Option<HttpError> {
     use throng_durable::{
+        __private::FileError,
         DurableError, EraseError, SharedTableError, StoreError,
         events::{EventError, ProjectionError},
         queries::QueryError,
@@ -125,6 +126,19 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
         return Some(match error {
             ProjectionError::Store(error) => refusal(error),
             ProjectionError::Stopped { .. } | ProjectionError::Timeout { .. } => unavailable(),
+            _ => internal(),
+        });
+    }
+    if let Some(error) = error.downcast_ref() {
+        return Some(match error {
+            FileError::TooLarge { limit } => HttpError::new(
+                StatusCode::PAYLOAD_TOO_LARGE,
+                format!("the file is larger than {limit} bytes"),
+            ),
+            FileError::Input(_) => HttpError::new(StatusCode::BAD_REQUEST, "the upload was interrupted"),
+            FileError::Gone(_) => HttpError::new(StatusCode::GONE, "the file is gone"),
+            FileError::Bucket(_) => unavailable(),
+            FileError::Store(error) => refusal(error),
             _ => internal(),
         });
     }

@@ -1,54 +1,14 @@
-//! The mailer, and the jobs that mail links and notices.
+//! The jobs that mail links and notices.
 
-use std::{pin::Pin, sync::Arc, time::Duration};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use throng::jobs::{Job, JobCtx, JobError, JobOptions, JobResult, Queue};
+use throng::jobs::{Job, JobCtx, JobOptions, JobResult, Queue};
 
-use super::Accounts;
 use super::account::{DurableAccountClient, LINK_LIFETIME};
 use super::auth::with_next;
 use super::token::{self, Token};
-
-#[derive(Clone, Serialize)]
-pub struct Mail {
-    pub to: String,
-    pub subject: String,
-    pub text: String,
-    /// The same for each repeat of this mail.
-    pub idempotency_key: String,
-}
-
-#[derive(Clone)]
-pub struct Mailer(Arc<dyn Fn(Mail) -> Sending + Send + Sync>);
-
-type Sending = Pin<Box<dyn Future<Output = JobResult<()>> + Send>>;
-
-impl Mailer {
-    /// Sends mails with this function. Its errors are stored, so keep the mail's text out of them.
-    pub fn new<F>(send: impl Fn(Mail) -> F + Send + Sync + 'static) -> Mailer
-    where
-        F: Future<Output = JobResult<()>> + Send + 'static,
-    {
-        Mailer(Arc::new(move |mail| Box::pin(send(mail))))
-    }
-
-    /// Prints mails. It fails in a release build, because a link in a log opens its account.
-    pub fn terminal() -> Mailer {
-        Mailer::new(async |mail: Mail| {
-            if !cfg!(debug_assertions) {
-                let cause = "cannot send mail: replace `Mailer::terminal` by `Mailer::new`";
-                return Err(JobError::permanent(cause));
-            }
-            println!("Mail to {}: {}\n\n{}", mail.to, mail.subject, mail.text);
-            Ok(())
-        })
-    }
-
-    pub async fn send(&self, mail: Mail) -> JobResult<()> {
-        (self.0)(mail).await
-    }
-}
+use super::{Accounts, Mail, Mailer};
 
 /// The job looks the address up, so that requests do the same work with and without an account.
 /// It also makes the token, because operators can read the arguments of jobs.
@@ -79,16 +39,11 @@ impl SendLink {
         let url = format!("{}/password?token={}", self.site_url, link.text());
         let url = with_next(&url, &self.next);
         let minutes = LINK_LIFETIME.as_secs() / 60;
-        Mail {
-            to: self.email,
-            subject: subject.to_owned(),
-            text: format!(
-                "Choose your password within {minutes} minutes:\n\n{url}\n\n\
-                 If you did not ask for this link, ignore this mail.\n"
-            ),
-            // Each attempt has a new link, so its mail is no repeat.
-            idempotency_key: token::random(),
-        }
+        let text = format!(
+            "Choose your password within {minutes} minutes:\n\n{url}\n\n\
+             If you did not ask for this link, ignore this mail.\n"
+        );
+        Mail::new(self.email, subject, text)
     }
 }
 
@@ -151,12 +106,7 @@ impl Job for SendPasswordNotice {
             return Ok(());
         };
         let text = "If that was not you, secure this mailbox, and reset your password again.\n";
-        let mail = Mail {
-            to,
-            subject: "Your password was changed".to_owned(),
-            text: text.to_owned(),
-            idempotency_key: job.idempotency_key(),
-        };
-        mailer.send(mail).await
+        let mail = Mail::new(to, "Your password was changed", text);
+        mail.run(mailer, job).await
     }
 }

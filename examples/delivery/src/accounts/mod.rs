@@ -7,10 +7,12 @@ mod account;
 mod attempts;
 mod auth;
 mod mail;
+mod mailer;
 mod pages;
 mod parts;
 mod password;
 mod routes;
+mod smtp;
 #[cfg(test)]
 mod tests;
 mod token;
@@ -23,8 +25,8 @@ use throng::{queries::QueryError, store::Store, web::HttpError};
 
 use self::account::{Account, BY_EMAIL, DurableAccountClient};
 pub use self::auth::{Auth, User};
-pub use self::mail::{Mail, Mailer};
 use self::mail::{SendLink, SendPasswordNotice};
+pub use self::mailer::{Mail, Mailer};
 pub use self::parts::*;
 use self::{password::Hasher, token::Token};
 
@@ -63,7 +65,8 @@ impl Accounts {
 
     /// Lets a worker send the mails.
     pub fn add_jobs(&self, worker: Worker, mailer: Mailer) -> Worker {
-        let worker = worker.queue(SendLink::queue());
+        let worker = worker.queue(SendLink::queue()).queue(Mail::queue());
+        let worker = worker.job::<Mail>(mailer.clone());
         let worker = worker.job::<SendPasswordNotice>((self.clone(), mailer.clone()));
         worker.job::<SendLink>((self.clone(), mailer))
     }

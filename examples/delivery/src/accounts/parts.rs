@@ -1,22 +1,28 @@
 //! Adds the accounts to an `App`.
 
 use throng::app::{App, AppError, Part, Parts};
+use throng::config::Secret;
 
 use super::mail::{SendLink, SendPasswordNotice};
-use super::{Accounts, Auth, Mailer};
+use super::{Accounts, Auth, Mail, Mailer};
 
 /// Adds the pages and jobs, and lets all routes take a [`User`](super::User).
 pub fn add<S: Part>(app: App<S>) -> App<S> {
-    app.worker(|worker| worker.queue(SendLink::queue()))
+    app.worker(|worker| worker.queue(SendLink::queue()).queue(Mail::queue()))
+        .sources(|sources| sources.required_in_prod("mail_url"))
+        .sources(|sources| sources.check("mail_url", |url: Secret| Mailer::smtp(url.expose())))
+        .job::<Mail>()
         .job::<SendLink>()
         .job::<SendPasswordNotice>()
         .wrap(|routes, auth: Auth| auth.wrap(routes))
 }
 
 impl Part for Mailer {
-    /// Before a release, send mails with `Mailer::new` here.
-    fn open(_: &mut Parts) -> Result<Mailer, AppError> {
-        Ok(Mailer::terminal())
+    fn open(parts: &mut Parts) -> Result<Mailer, AppError> {
+        match parts.mail_url() {
+            Some(url) => Ok(Mailer::smtp(url.expose())?),
+            None => Ok(Mailer::terminal()),
+        }
     }
 }
 

@@ -15,6 +15,7 @@ mod commit_parts;
 mod erased_aggregates;
 mod erased_keys;
 mod exclusive;
+mod files;
 mod jobs;
 mod leaders;
 mod locked_lists;

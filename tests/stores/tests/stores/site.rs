@@ -22,7 +22,8 @@ use throng_test_support::{HANG, Postgres, current_test};
 const NAMES: [&str; 3] = ["a", "b", "c"];
 const DAY: Duration = Duration::from_secs(86_400);
 /// The modules whose tests run on shards, each with the name of its `Durable`.
-const SHARDED_NAMES: [(&str, &str); 5] = [
+const SHARDED_NAMES: [(&str, &str); 6] = [
+    ("files::", "albums"),
     ("mirrors::", "tickets"),
     ("paused_tests::", "orders"),
     ("sharded_queries::", "orders"),

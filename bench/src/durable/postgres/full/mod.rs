@@ -6,6 +6,7 @@
 //! work while PostgreSQL is measured.
 
 pub(in crate::durable) mod backups;
+pub(in crate::durable) mod files;
 mod fill;
 pub(in crate::durable) mod growth;
 mod load;

@@ -15,6 +15,7 @@ use throng_runtime::{Exit, Node, ProcessId};
 use tokio::runtime::Runtime;
 
 use super::{
+    files,
     fill::{self, FIRST_KEY},
     load::{Load, REPLY_TIME},
     nodes::NAMES,
@@ -46,6 +47,8 @@ pub(super) enum Request {
     BackUp(PathBuf),
     /// The answer is the age of the backup in seconds.
     BackupAge,
+    /// The answer is [`files::Uploads`].
+    Upload,
     Close,
 }
 
@@ -93,6 +96,10 @@ impl Server {
             Request::Call(load) => {
                 let (orders, _) = self.orders.as_ref().ok_or("the orders are not hosted")?;
                 json!(load.run(&self.store, orders).await?)
+            }
+            Request::Upload => {
+                let (orders, _) = self.orders.as_ref().ok_or("the orders are not hosted")?;
+                json!(files::upload(&self.store, orders).await?)
             }
             Request::BackUp(folder) => json!(self.back_up(&folder).await?),
             Request::BackupAge => json!(self.backup_age()?),

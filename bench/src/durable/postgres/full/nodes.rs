@@ -53,6 +53,10 @@ impl Nodes {
         Ok(written.ok_or("the system counts no writes")?.parse()?)
     }
 
+    pub(super) fn process_ids(&self) -> Vec<u32> {
+        self.0.iter().map(Program::id).collect()
+    }
+
     pub(super) fn peak_bytes(&self) -> Result<f64, String> {
         usage::peak_resident_bytes(self.0[0].id())
     }

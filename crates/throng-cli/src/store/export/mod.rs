@@ -3,22 +3,26 @@
 //! The entries go through a temporary file, because some rows depend on entries that come later.
 
 mod files;
+mod stored_files;
 
-use std::{error::Error, path::PathBuf, time::SystemTime};
+use std::{collections::BTreeSet, error::Error, path::PathBuf, time::SystemTime};
 
 use clap::Args;
 use serde_json::{Value, json};
 use throng_backup::__private::{Scratch, utc_time};
 use throng_durable::{
-    __private::{ExportRow, Timestamp, export_row, is_exported},
+    __private::{ExportField, ExportRow, FileKey, Timestamp, export_row, is_exported},
     Entry, Snapshot, Space, StoreError,
 };
+use throng_files::__private::{CHUNKS, FILES};
 use throng_jobs::__private as jobs;
 use tokio::task::coop::consume_budget;
 
 use self::files::ExportFiles;
 use super::{
-    StoreArgs, folder,
+    StoreArgs,
+    file_buckets::{FileBuckets, FilesArgs},
+    folder,
     interrupts::Interrupts,
     output::Output,
     receive_backup, run_detached,
@@ -39,6 +43,8 @@ pub(super) struct ExportArgs {
     pub(super) from: Option<PathBuf>,
     #[command(flatten)]
     point: PointArgs,
+    #[command(flatten)]
+    files: FilesArgs,
 }
 
 pub(super) fn run(
@@ -75,7 +81,9 @@ pub(super) fn run(
             source.read(output, |snapshot| copy(snapshot, &scratch)).await?;
         }
         received.close()?;
-        write_rows(&scratch, &mut files, output).await
+        let attached = write_rows(&scratch, &mut files, output).await?;
+        stored_files::write_all(attached, &scratch, &mut FileBuckets::new(&args.files), &mut files, output)
+            .await
     };
     run_detached(async { Interrupts::catch()?.run(export).await })?;
     finish(files, manifest, args, output)
@@ -83,19 +91,25 @@ pub(super) fn run(
 
 async fn copy(mut snapshot: Box<dyn Snapshot>, scratch: &Scratch) -> Result<(), StoreError> {
     while let Some(page) = snapshot.next_page().await? {
-        if is_exported(&page.space) || jobs::is_exported(&page.space) {
+        if has_rows(&page.space) || [&FILES, &CHUNKS].contains(&&page.space) {
             scratch.put([(LAYER.into(), page)]).map_err(StoreError::invalid)?;
         }
     }
     Ok(())
 }
 
+fn has_rows(space: &Space) -> bool {
+    is_exported(space) || jobs::is_exported(space)
+}
+
+/// Returns the stored files that the rows have.
 async fn write_rows(
     scratch: &Scratch,
     files: &mut ExportFiles,
     output: &mut Output,
-) -> Result<(), Box<dyn Error>> {
-    for (_, space) in scratch.spaces() {
+) -> Result<BTreeSet<FileKey>, Box<dyn Error>> {
+    let mut attached = BTreeSet::new();
+    for (_, space) in scratch.spaces().into_iter().filter(|(_, space)| has_rows(space)) {
         for entry in scratch.entries(LAYER, &space, &[]) {
             let entry = entry?;
             let rows = match rows_of(scratch, &space, &entry) {
@@ -106,6 +120,11 @@ async fn write_rows(
                 rows => rows.map_err(sanitize::error)?,
             };
             for row in rows {
+                for (_, field) in &row.fields {
+                    if let ExportField::Stored(value) = field {
+                        attached.extend(FileKey::all_in(value));
+                    }
+                }
                 if files.write(row)?.is_multiple_of(ROWS_PER_PROGRESS) {
                     output.progress_after_a_second(&format!("wrote {} rows so far", files.rows));
                 }
@@ -114,7 +133,7 @@ async fn write_rows(
             consume_budget().await;
         }
     }
-    Ok(())
+    Ok(attached)
 }
 
 fn rows_of(scratch: &Scratch, space: &Space, entry: &Entry) -> Result<Vec<ExportRow>, StoreError> {

@@ -3,6 +3,7 @@
 mod bank;
 mod bucket;
 mod copies;
+mod files;
 mod formats;
 mod restores;
 pub(crate) mod support;

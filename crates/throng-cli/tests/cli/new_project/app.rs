@@ -40,10 +40,11 @@ fn diner() -> Shop {
     })
 }
 
-fn in_production(folder: &Folder, secret: &str, cluster_port: u16) -> Command {
+pub(super) fn in_production(folder: &Folder, secret: &str, cluster_port: u16) -> Command {
     let mut command = command(&DINER, folder);
     command.env("THRONG_ENV", "prod").env("DINER__WEB__URL", "https://diner.example");
     command.env("DINER__WEB__SECRET_KEY", secret);
+    command.env("DINER__MAIL_URL", "smtp://127.0.0.1:1?from=diner@example.com");
     // These only keep the test in its folder, and on free ports of loopback.
     command.env("DINER__STORE__FOLDER", "data").env("PORT", "0");
     command.env("DINER__WEB__METRICS_ADDRESS", "127.0.0.1:0");
@@ -115,7 +116,7 @@ fn commands_alone_give_a_login_and_an_editable_live_list() {
 fn one_node_needs_a_url_and_a_secret_and_becomes_three_without_a_stop() {
     let (folder, secret, port) = (Folder::new(), secret(), free_port());
     let missing = fails(command(&DINER, &folder).env("THRONG_ENV", "prod").arg("check-config"));
-    assert_has(&missing, &["DINER__WEB__URL", "DINER__WEB__SECRET_KEY"]);
+    assert_has(&missing, &["DINER__WEB__URL", "DINER__WEB__SECRET_KEY", "DINER__MAIL_URL"]);
     let renamed = fails(in_production(&folder, &secret, port).env("DINER__NODE", "web").arg("check-config"));
     assert_has(&renamed, &["cluster.seeds", "store.voters"]);
 

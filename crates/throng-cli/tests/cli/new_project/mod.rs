@@ -14,6 +14,7 @@ mod guide;
 mod installed;
 mod libraries;
 mod load;
+mod mail;
 mod page;
 mod production;
 mod program;

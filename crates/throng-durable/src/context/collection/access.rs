@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use throng_runtime::__private::planted;
 
 use crate::{
+    cleanup::files,
     format::{Blob, ITEMS, encode_item},
     indexes::commit::ListWriter,
     process::{Changes, DurableError, OutputGate, PendingWrite},
@@ -37,6 +38,9 @@ impl Access {
             if let Some(item) = &item {
                 DurableError::check_limit("the size of an item in bytes", item.len(), ITEM_BYTES_MAX)?;
                 self.list().begin_generation(&gate.namespace);
+                if let Some(links) = files::links(gate, &[], item) {
+                    gate.join(links);
+                }
             }
             let Some(prefix) = self.prefix() else { return Ok(()) };
             let mut write =

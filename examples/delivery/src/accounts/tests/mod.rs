@@ -2,9 +2,10 @@
 
 mod links;
 mod logins;
+mod mails;
 
 use std::error::Error;
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 
 use throng::jobs::{Worker, testing::run_due_jobs};
 use throng::live::{Html, Live, LiveView, MountError, NoEvent, View, client, html};
@@ -73,11 +74,7 @@ impl Site {
 
     /// Runs the due jobs, and returns their mails.
     async fn mails(&self) -> Result<Vec<Mail>> {
-        let (sender, mails) = mpsc::channel();
-        let mailer = Mailer::new(move |mail| {
-            let sent = sender.send(mail);
-            async { Ok(sent?) }
-        });
+        let (mailer, mails) = Mailer::recording();
         run_due_jobs(&self.accounts.add_jobs(Worker::new(&self.store), mailer)).await?;
         Ok(mails.try_iter().collect())
     }

@@ -1,0 +1,99 @@
+//! The bucket of stored files. It has the URLs, the keys and the client of backups.
+
+use std::{fmt, time::Duration};
+
+use crate::{BackupOptions, BackupsError, bucket::Bucket};
+
+const FOLDER: &str = "files";
+/// It is below the `request_timeout` of an endpoint, so that a client gets the error.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The objects in the folder `files` of a location. Each error is a text that names the location.
+#[derive(Clone)]
+pub struct FileBucket(Bucket);
+
+impl FileBucket {
+    /// Takes the URL and the keys of these options, and makes no request.
+    ///
+    /// # Errors
+    ///
+    /// They are invalid.
+    pub fn new(options: &BackupOptions) -> Result<FileBucket, String> {
+        Bucket::new(options).map(FileBucket).map_err(text)
+    }
+
+    /// Its URL or path, without keys.
+    pub fn location(&self) -> &str {
+        &self.0.location
+    }
+
+    /// Writes an object.
+    ///
+    /// # Errors
+    ///
+    /// The bucket fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// The object is written as a whole or not at all.
+    pub async fn put(&self, name: &str, bytes: Vec<u8>) -> Result<(), String> {
+        self.0.within(TIMEOUT, self.0.put(FOLDER, name, bytes)).await.map_err(text)
+    }
+
+    /// Reads an object, unless it is missing. It stops soon after `bytes_max`.
+    ///
+    /// # Errors
+    ///
+    /// The bucket fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// It only reads.
+    pub async fn get(&self, name: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, String> {
+        self.0.within(TIMEOUT, self.0.get(FOLDER, name, bytes_max)).await.map_err(text)
+    }
+
+    /// Deletes those of a few objects that exist.
+    ///
+    /// # Errors
+    ///
+    /// The bucket fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// Some of them may be deleted.
+    pub async fn delete(&self, names: Vec<String>) -> Result<(), String> {
+        self.0.within(TIMEOUT, self.0.delete(FOLDER, names)).await.map_err(text)?;
+        // A missing bucket or folder would pass for missing objects. A full one has room only now.
+        self.0.probe(FOLDER).await.map_err(text)
+    }
+
+    /// Visits the name of each object.
+    ///
+    /// # Errors
+    ///
+    /// The bucket fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// It only reads.
+    pub async fn list(&self, mut visit: impl FnMut(&str)) -> Result<(), String> {
+        self.0
+            .list(FOLDER, |object| visit(object.location.filename().unwrap_or_default()))
+            .await
+            .map_err(text)
+    }
+}
+
+impl fmt::Debug for FileBucket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("FileBucket").field(&self.0.location).finish()
+    }
+}
+
+fn text(error: BackupsError) -> String {
+    match error {
+        BackupsError::Bucket { location, cause } => format!("cannot use the files at {location}: {cause}"),
+        error => error.to_string(),
+    }
+}
