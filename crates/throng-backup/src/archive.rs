@@ -110,8 +110,8 @@ impl Archive {
     pub(crate) async fn open(bucket: &Bucket, store: StoreId) -> Result<Archive, BackupsError> {
         let mut catalog = Catalog::new(store);
         let listing = bucket.list(store, |object| {
-            catalog.add(object.location.filename().unwrap_or_default(), object.size);
-            catalog.written_at = catalog.written_at.max(Timestamp::not_before(object.last_modified.into()));
+            catalog.add(&object.name, object.bytes);
+            catalog.written_at = catalog.written_at.max(Timestamp::not_before(object.written_at));
         });
         listing.await?;
         Ok(Archive { bucket: bucket.clone(), catalog: Arc::new(catalog), progress: Arc::default() })

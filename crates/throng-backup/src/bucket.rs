@@ -1,18 +1,27 @@
 //! A folder or an S3 bucket, with bounded waits.
 
-use std::{env, error::Error, fmt::Display, iter, path, sync::Arc, time::Duration};
+use std::{
+    env,
+    error::Error,
+    fmt::Display,
+    fs,
+    io::{self, ErrorKind},
+    iter, path,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use futures_util::{StreamExt, stream};
 use object_store::{
-    ClientOptions, ObjectMeta, ObjectStore, ObjectStoreExt, RetryConfig, aws::AmazonS3Builder,
-    local::LocalFileSystem, path::Path,
+    ClientOptions, ObjectStore, ObjectStoreExt, RetryConfig, aws::AmazonS3Builder, local::LocalFileSystem,
+    path::Path,
 };
 use throng_durable::StoreId;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     BackupOptions, BackupsError,
-    error::invalid,
+    error::{blocking, invalid},
     location::{Location, S3Location, is_name, parse_endpoint},
 };
 
@@ -22,8 +31,8 @@ const RETRY_TIME: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const RETRIES_MAX: usize = 5;
 const CAUSE_CHARACTERS_MAX: usize = 600;
-const LISTING_PAGE: u64 = 1_000;
-const DOWNLOAD_ATTEMPTS: usize = 4;
+/// A restore outlasts an outage of this length.
+const DOWNLOAD_RETRY_TIME: Duration = Duration::from_secs(60);
 /// It sorts after all points.
 const PROBE: &str = "probe";
 const NO_KEYS: &str = "the bucket needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add \
@@ -42,6 +51,12 @@ pub(crate) struct Bucket {
     is_folder: bool,
     /// For people. It has no keys, and commands accept it.
     pub(crate) location: String,
+}
+
+pub(crate) struct ListedObject {
+    pub(crate) name: String,
+    pub(crate) bytes: u64,
+    pub(crate) written_at: SystemTime,
 }
 
 impl Bucket {
@@ -127,7 +142,8 @@ impl Bucket {
         name: &str,
         bytes_max: usize,
     ) -> Result<Option<Vec<u8>>, BackupsError> {
-        for _ in 1..DOWNLOAD_ATTEMPTS {
+        let began = Instant::now();
+        while !self.is_folder && began.elapsed() < DOWNLOAD_RETRY_TIME {
             if let Ok(object) = self.get(folder, name, bytes_max).await {
                 return Ok(object);
             }
@@ -168,6 +184,14 @@ impl Bucket {
     }
 
     pub(crate) async fn stores(&self) -> Result<Vec<StoreId>, BackupsError> {
+        if self.is_folder {
+            return Ok(self
+                .read_folder("")
+                .await?
+                .iter()
+                .filter_map(|folder| folder.name.parse().ok())
+                .collect());
+        }
         let listed =
             self.objects.list_with_delimiter(Some(&self.root)).await.map_err(|error| self.error(error))?;
         Ok(listed.common_prefixes.iter().filter_map(|folder| folder.filename()?.parse().ok()).collect())
@@ -176,30 +200,35 @@ impl Bucket {
     pub(crate) async fn list(
         &self,
         folder: impl FolderName,
-        mut visit: impl FnMut(ObjectMeta),
+        mut visit: impl FnMut(ListedObject),
     ) -> Result<(), BackupsError> {
-        let folder = self.folder(folder);
-        let mut objects = self.objects.list(Some(&folder));
-        let mut count = 0_u64;
-        let mut has_probe = false;
-        while let Some(object) = objects.next().await {
-            let object = match object {
-                // A file manager's file, whose name no object could have.
-                Err(object_store::Error::InvalidPath { .. }) if self.is_folder => continue,
-                object => object.map_err(|error| self.error(error))?,
-            };
-            count += 1;
-            has_probe |= object.location.filename() == Some(PROBE);
-            if object.location.parts_count() == folder.parts_count() + 1 {
+        if self.is_folder {
+            for object in self.read_folder(folder).await? {
                 visit(object);
             }
+            return Ok(());
         }
-        if count == LISTING_PAGE && !has_probe && !self.is_folder {
-            return Err(self.failure(
-                "its listing ends after the first page; it has to support ListObjectsV2".to_owned(),
-            ));
+        let path = self.folder(folder);
+        let mut expects_probe = self.get(folder, PROBE, 0).await?.is_some();
+        let mut objects = self.objects.list(Some(&path));
+        while let Some(object) = objects.next().await {
+            let object = object.map_err(|error| self.error(error))?;
+            if object.location.parts_count() == path.parts_count() + 1 {
+                let name = object.location.filename().unwrap_or_default().to_owned();
+                expects_probe &= name != PROBE;
+                visit(ListedObject { name, bytes: object.size, written_at: object.last_modified.into() });
+            }
+        }
+        if expects_probe {
+            return Err(self.failure("its listing ends early; it has to support ListObjectsV2".to_owned()));
         }
         Ok(())
+    }
+
+    /// The listing of object_store ends at a name that no object could have, such as a file manager's.
+    async fn read_folder(&self, folder: impl FolderName) -> Result<Vec<ListedObject>, BackupsError> {
+        let path = path::Path::new(&self.location).join(folder.to_string());
+        blocking(move || list_files(&path)).await?.map_err(|error| self.failure(error.to_string()))
     }
 
     pub(crate) async fn delete(
@@ -238,6 +267,25 @@ impl Bucket {
         let cause = cause.replace(char::is_control, " ").chars().take(CAUSE_CHARACTERS_MAX).collect();
         BackupsError::Bucket { location: self.location.clone(), cause }
     }
+}
+
+fn list_files(folder: &path::Path) -> io::Result<Vec<ListedObject>> {
+    let mut files = Vec::new();
+    if !folder.try_exists()? {
+        return Ok(files);
+    }
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        match fs::metadata(entry.path()) {
+            // An object in upload has a `#`.
+            Ok(_) if name.contains('#') => {}
+            Ok(file) => files.push(ListedObject { name, bytes: file.len(), written_at: file.modified()? }),
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(files)
 }
 
 fn s3_client(location: S3Location, options: &BackupOptions) -> Result<AmazonS3Builder, BackupsError> {

@@ -78,10 +78,7 @@ impl FileBucket {
     ///
     /// It only reads.
     pub async fn list(&self, mut visit: impl FnMut(&str)) -> Result<(), String> {
-        self.0
-            .list(FOLDER, |object| visit(object.location.filename().unwrap_or_default()))
-            .await
-            .map_err(text)
+        self.0.list(FOLDER, |object| visit(&object.name)).await.map_err(text)
     }
 }
 

@@ -49,6 +49,8 @@ pub(crate) enum Kind {
 pub(crate) struct Part {
     pub(crate) number: u32,
     pub(crate) is_last: bool,
+    /// With it, a listing shows an object that was cut short.
+    pub(crate) bytes: u64,
     /// The start of the object's SHA-256.
     pub(crate) hash: u64,
 }
@@ -73,10 +75,10 @@ impl Point {
     }
 
     pub(crate) fn name(&self, part: Part) -> String {
-        format!("{}_{:016x}{EXTENSION}", self.stem(part.number, part.is_last), part.hash)
+        format!("{}_{}_{:016x}{EXTENSION}", self.stem(part.number, part.is_last), part.bytes, part.hash)
     }
 
-    /// A name without its hash, which the object itself can contain.
+    /// A name without its size and its hash, which the object itself can contain.
     pub(crate) fn stem(&self, number: u32, is_last: bool) -> String {
         let time = to_jiff(self.time).strftime(TIME_FORMAT);
         let [parent, base] =
@@ -89,7 +91,9 @@ impl Point {
 
     pub(crate) fn parse(name: &str) -> Option<(Point, Part)> {
         let fields = Vec::from_iter(name.strip_suffix(EXTENSION)?.split('_'));
-        let [time, id, kind, parent, base, began, changed, number, hash] = fields[..] else { return None };
+        let [time, id, kind, parent, base, began, changed, number, bytes, hash] = fields[..] else {
+            return None;
+        };
         let time = TimeZone::UTC.to_timestamp(DateTime::strptime(TIME_FORMAT, time).ok()?).ok()?;
         let time = u64::try_from(time.as_microsecond()).ok()?;
         let before =
@@ -108,6 +112,7 @@ impl Point {
         let part = Part {
             number: number.trim_end_matches("-last").parse().ok()?,
             is_last: number.ends_with("-last"),
+            bytes: bytes.parse().ok()?,
             hash: u64::from_str_radix(hash, 16).ok()?,
         };
         let is_linked =

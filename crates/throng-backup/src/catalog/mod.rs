@@ -46,7 +46,7 @@ struct Listed {
     /// They are sorted.
     parts: Vec<Part>,
     bytes: u64,
-    has_empty_part: bool,
+    has_wrong_size: bool,
 }
 
 /// A base, and the points that are restored from it.
@@ -75,14 +75,14 @@ impl Catalog {
             point,
             parts: Vec::new(),
             bytes: 0,
-            has_empty_part: false,
+            has_wrong_size: false,
         });
         match listed.parts.binary_search_by_key(&part.number, |known| known.number) {
             Err(place) if listed.point == point => listed.parts.insert(place, part),
             _ => self.unknown = Some(name.to_owned()),
         }
         listed.bytes += bytes;
-        listed.has_empty_part |= bytes == 0;
+        listed.has_wrong_size |= bytes != part.bytes;
     }
 
     /// The points whose objects all exist, the oldest first.
@@ -164,12 +164,16 @@ impl Catalog {
         for id in self.ancestors(id) {
             let Some(listed) = self.complete(id) else {
                 let listed = self.points.get(&id);
-                let name = match listed.filter(|listed| !listed.has_empty_part) {
+                let name = match listed.filter(|listed| !listed.has_wrong_size) {
                     Some(listed) => format!("*_{id}_* (part {})", listed.consecutive_parts()),
                     None => format!("*_{id}_*"),
                 };
                 let time = listed.map(|listed| &listed.point).or(lineage.last()).map(|point| point.time);
-                return Err(self.bad_object(&name, "is missing or empty", time.unwrap_or_default()));
+                return Err(self.bad_object(
+                    &name,
+                    "is missing or has the wrong size",
+                    time.unwrap_or_default(),
+                ));
             };
             lineage.push(listed.point);
         }
@@ -283,7 +287,7 @@ impl Catalog {
 
     fn complete(&self, id: PointId) -> Option<&Listed> {
         self.points.get(&id).filter(|listed| {
-            !listed.has_empty_part
+            !listed.has_wrong_size
                 && listed.has_last_part()
                 && listed.consecutive_parts() == listed.parts.len()
         })
@@ -292,7 +296,11 @@ impl Catalog {
     /// An object of a later release may be a newer point.
     pub(crate) fn check_known(&self, time: Timestamp) -> Result<(), BackupsError> {
         let Some(name) = &self.unknown else { return Ok(()) };
-        Err(self.bad_object(name, "is foreign, or of a later release", time))
+        Err(self.bad_object(
+            name,
+            "is of a later release, or else a foreign file that has to be removed",
+            time,
+        ))
     }
 
     /// A node that fails leaves at most one increment beside the lineage. A cloned machine leaves more.

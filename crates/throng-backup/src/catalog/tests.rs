@@ -1,6 +1,6 @@
 use super::*;
 
-const ONLY_PART: Part = Part { number: 0, is_last: true, hash: 7 };
+const ONLY_PART: Part = Part { number: 0, is_last: true, bytes: 1, hash: 7 };
 const FIRST_PART: Part = Part { is_last: false, ..ONLY_PART };
 
 fn second(number: u64) -> Timestamp {
@@ -78,7 +78,7 @@ fn u78_a_hole_is_an_error_and_an_interrupted_upload_is_none() {
     let error = catalog.choose(Target::Latest).unwrap_err().to_string();
     assert!(
         error
-            .contains("03_* (part 1) is missing or empty; the last good point before it is 0000000000000002"),
+            .contains("03_* (part 1) is missing or has the wrong size; the last good point before it is 0000000000000002"),
         "{error}"
     );
 }

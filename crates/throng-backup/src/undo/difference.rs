@@ -21,7 +21,7 @@ pub(super) fn describe(current: &Version, earlier: &Version) -> Result<Vec<Strin
     if let Some(((from, _), (to, _))) = current.record.state().zip(earlier.record.state())
         && from != to
     {
-        lines.push(format!("version: {from} → {to}, which the running program migrates again"));
+        lines.push(format!("version: {from} → {to}, which a newer program migrates again"));
     }
     lines.extend(describe_items(current, earlier)?);
     if earlier.exists() && !current.record.has_timers_of(&earlier.record) {

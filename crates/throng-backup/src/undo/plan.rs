@@ -116,6 +116,9 @@ impl UndoPlan {
                     pages.blocking_send(mem::take(&mut page)).map_err(invalid)?;
                 }
             }
+            if summary.counts.is_empty() {
+                self.check_field()?;
+            }
             pages.blocking_send(page).map_err(invalid)?;
             Ok(summary)
         })
@@ -190,6 +193,21 @@ impl UndoPlan {
         let record =
             KeyRecord::look_up(&self.request.name, key, &|space, key| self.scratch.get(layer, space, key))?;
         Ok(Version { scratch: self.scratch.clone(), layer: layer.into(), record })
+    }
+
+    /// Otherwise a mistyped `--where` would pass for an undo without work.
+    fn check_field(&self) -> Result<(), BackupsError> {
+        let Some((field, value)) = &self.request.field else { return Ok(()) };
+        for key in self.keys() {
+            let key = key?;
+            let versions = [self.version(EARLIER, &key)?, self.version(self.later_layer(), &key)?];
+            if versions.iter().any(|version| self.request.selects_state(|| version.json())) {
+                return Ok(());
+            }
+        }
+        Err(invalid(format_args!(
+            "no state has {value:?} in {field:?}; write both as `throng store show` does"
+        )))
     }
 
     /// A moved entry is stored under the same key on each shard.

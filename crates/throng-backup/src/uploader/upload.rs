@@ -95,7 +95,7 @@ impl Upload {
         let (hash, object) = blocking(move || contents.seal(&keys)).await?.map_err(invalid)?;
         self.objects += 1;
         self.bytes += object.len() as u64;
-        let name = self.point.name(Part { number, is_last, hash });
+        let name = self.point.name(Part { number, is_last, bytes: object.len() as u64, hash });
         match number {
             0 => bucket.put(store.id(), &name, object).await,
             _ => bucket.put_further(store.id(), &name, object).await,

@@ -31,7 +31,7 @@ pub(super) struct UndoArgs {
     /// A time before the mistake: 14:05, "yesterday 2pm", "20 minutes ago", or the id of a point.
     #[arg(long, value_name = "TIME", value_parser = Target::parse)]
     since: Target,
-    /// A time after the mistake. Keys that have changed since are skipped. With `now`, none are.
+    /// A time after the mistake. Keys that have changed since the next point are skipped; with `now`, none.
     #[arg(long, value_name = "TIME", value_parser = Target::parse)]
     until: Target,
     /// Only strings that begin with this text, and tuples that have it as their first part.

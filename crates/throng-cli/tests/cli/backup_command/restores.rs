@@ -17,6 +17,9 @@ async fn u78_a_restore_names_its_point_or_the_bad_object_and_the_last_good_point
         shop.order("ann", "tea", 1).await;
         times.push(mark(&shop.store).await);
     }
+    for number in 0..20 {
+        fs::write(place.0.join(format!("backups/{}/Icon{number}\r", shop.store.id())), "").unwrap();
+    }
     let restored = place.json(&format!("restore backups --key key --at {} --folder copy", times[0])).await;
     assert!(place.answer("show orders ann --folder copy").await.contains(r#""tea": 1"#));
     assert!(place.answer("verify backups --key key").await.starts_with("verified"));
@@ -31,13 +34,15 @@ async fn u78_a_restore_names_its_point_or_the_bad_object_and_the_last_good_point
     let good =
         format!("the last good point before it is {}", restored["restored"]["point"]["id"].as_str().unwrap());
     let object = objects(&place, &shop.store).into_iter().nth_back(1).unwrap();
-    fs::write(&object, "changed").unwrap();
+    fs::write(&object, vec![0; fs::read(&object).unwrap().len()]).unwrap();
     let name = object.file_name().unwrap().display();
     let changed = format!("{name} was changed or replaced after its upload; {good}");
     place.expect_refusal(restore, &changed).await;
     place.expect_refusal("verify backups --key key", &changed).await;
+    fs::write(&object, "cut").unwrap();
+    assert!(!place.output("points backups").await.status.success());
     fs::remove_file(object).unwrap();
-    place.expect_refusal(restore, &format!("is missing or empty; {good}")).await;
+    place.expect_refusal(restore, &format!("is missing or has the wrong size; {good}")).await;
     assert!(!place.output("points backups").await.status.success());
     assert!(!place.0.join("other").exists());
 }

@@ -73,6 +73,7 @@ async fn migrate_and_undo(place: &Place, shop: &Shop) {
     shop.order("acme/bob", "tea", 1).await;
     place.answer("erase orders acme/eve").await;
 
+    place.expect_refusal(&format!("{undo} --where tee=2"), "no state has").await;
     let unconfirmed = place.output(&undo).await;
     let plan = String::from_utf8(unconfirmed.stdout).unwrap();
     let expected = "restore: acme/ann\n    tea: 200 → 2\n    items: 1 restored, 1 removed\n\
