@@ -113,7 +113,7 @@ fn prepare_overload(arguments: &[String]) -> Result<(), String> {
 
 /// The peers of the parts that the arguments name, or of all parts.
 fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
-    const PARTS: [(&str, &[Tool]); 13] = [
+    const PARTS: [(&str, &[Tool]); 14] = [
         ("one-node", &[Tool::Erlang, Tool::Mnesia]),
         ("three-nodes", &[Tool::Etcd]),
         ("failures", &[Tool::Etcd]),
@@ -126,6 +126,7 @@ fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
         ("full", &[Tool::Postgres]),
         ("growth", &[]),
         ("backups", &[]),
+        ("files", &[]),
         ("mirrors", &[Tool::Postgres]),
     ];
     let is_named = |part: &str| arguments.iter().any(|argument| argument == part);

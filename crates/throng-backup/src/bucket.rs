@@ -117,7 +117,8 @@ impl Bucket {
         timeout(limit, work).await.unwrap_or_else(|_| Err(self.failure(format!("timed out after {limit:?}"))))
     }
 
-    /// As [`put`](Self::put), and keeps trying, because a failure would waste the earlier objects of its point.
+    /// As [`put`](Self::put), and keeps trying, because a failure would waste the earlier objects of its
+    /// point.
     pub(crate) async fn put_further(
         &self,
         folder: impl FolderName,

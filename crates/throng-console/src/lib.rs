@@ -11,9 +11,10 @@
 //! let node = Node::new("shop");
 //! node.start(Supervisor::one_for_one("shop").child(Console::child(&node))).await?;
 //!
-//! let mine = nodes()?.into_iter().find(|found| found.program == std::process::id()).ok_or("it does not listen")?;
-//! let answer = tokio::task::spawn_blocking(move || Client::connect(&mine.socket)?.ask(&Request::Node)).await??;
-//! assert!(matches!(answer, Reply::Node(shop) if shop.name == "shop"));
+//! let mine = nodes()?.into_iter().find(|found| found.program == std::process::id()).ok_or("it does not
+//! listen")?; let answer = tokio::task::spawn_blocking(move ||
+//! Client::connect(&mine.socket)?.ask(&Request::Node)).await??; assert!(matches!(answer, Reply::Node(shop) if
+//! shop.name == "shop"));
 //! # Ok(()) }
 //! ```
 //!

@@ -5,10 +5,11 @@ use throng_durable::__private::FileKey;
 
 const NAME_LETTERS_MAX: usize = 200;
 
-/// A complete file. **Keep this value in a state or an item: that attaches the file**, in the handler's commit.
+/// A complete file. **Keep this value in a state or an item: that attaches the file**, in the handler's
+/// commit.
 ///
-/// The file lives as long as any stored value has it, also a job, an event or a shared table. It never changes.
-/// Whoever has the value can read the file, so give clients only its [`id`](Self::id).
+/// The file lives as long as any stored value has it, also a job, an event or a shared table. It never
+/// changes. Whoever has the value can read the file, so give clients only its [`id`](Self::id).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct StoredFile {
     pub(crate) key: FileKey,

@@ -5,7 +5,7 @@
 //!                                        └─ no value has it ─► sweep ─► chunks, then record removed
 //! ```
 //!
-//! The guide is `docs/data/files.md`. Ids such as `(U94)` refer to `docs/internals/durable-rules.md`.
+//! The guide is `docs/data/stored-files.md`. Ids such as `(U94)` refer to `docs/internals/durable-rules.md`.
 #![forbid(unsafe_code)]
 
 mod bucket;

@@ -26,7 +26,8 @@ pub struct FileOptions {
     pub secret_access_key: Option<Secret>,
     /// The size of the largest file, up to 16 GiB. Default: 128 MiB.
     pub bytes_max: u64,
-    /// How long a dropped file stays. With a continuous backup, it stays as long as its points. Default: a day.
+    /// How long a dropped file stays. With a continuous backup, it stays as long as its points. Default: a
+    /// day.
     pub retention: Duration,
 }
 

@@ -6,8 +6,8 @@
 //! | `throng.file_chunks` | `file number` | the bytes |
 //! | `throng.file_sweeps` | `due` | the time of the next sweep |
 //!
-//! In a bucket, a chunk is the object `files/FILE-NUMBER`. Unlike the parts of a multipart upload, such objects
-//! are not hidden when their node dies.
+//! In a bucket, a chunk is the object `files/FILE-NUMBER`. Unlike the parts of a multipart upload, such
+//! objects are not hidden when their node dies.
 
 use std::time::Duration;
 

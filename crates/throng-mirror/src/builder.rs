@@ -19,8 +19,8 @@ const NAME_BYTES_MAX: usize = 64;
 
 /// The tables of a [`Mirror`], and the functions that give their rows.
 ///
-/// A function gets one state or item, and inserts any number of rows. It has to be pure: it uses no clock, and
-/// no other state.
+/// A function gets one state or item, and inserts any number of rows. It has to be pure: it uses no clock,
+/// and no other state.
 #[must_use = "a mirror does nothing until it is built and supervised"]
 pub struct MirrorBuilder {
     name: String,

@@ -94,7 +94,8 @@ impl Mirror {
 
     /// Waits until the mirror has all calls that were answered so far, also while it is being built.
     ///
-    /// A store can be written faster than a mirror follows. So an import calls this after each thousand calls.
+    /// A store can be written faster than a mirror follows. So an import calls this after each thousand
+    /// calls.
     ///
     /// # Errors
     ///

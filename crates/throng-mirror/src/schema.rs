@@ -134,7 +134,8 @@ impl Table {
 
     /// No pragma tells the options of FTS5, so it tries them on one row.
     fn of_words(scratch: &Connection, name: &str) -> Checked<Table> {
-        const UNSUPPORTED: &str = "a virtual table has to use fts5, with an indexed column, and without `content`, `detail` and `trigram`";
+        const UNSUPPORTED: &str = "a virtual table has to use fts5, with an indexed column, and without \
+            `content`, `detail` and `trigram`";
         let mut table = Table::new(scratch, name)?;
         let words = Vec::from_iter((0..table.columns.len()).map(|index| format!("w{index} w cats")));
         scratch.execute(&table.insert, params_from_iter(&words)).map_err(|_| UNSUPPORTED)?;

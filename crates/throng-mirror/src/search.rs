@@ -1,7 +1,7 @@
 //! Text search: folds stored texts and typed texts in the same way (U88).
 //!
-//! A tokenizer of our own would need unsafe code. So FTS5 gets folded text, which its tokenizer only splits at
-//! spaces. Changing the folding needs a new version of the file.
+//! A tokenizer of our own would need unsafe code. So FTS5 gets folded text, which its tokenizer only splits
+//! at spaces. Changing the folding needs a new version of the file.
 
 use std::collections::BTreeSet;
 
@@ -123,5 +123,6 @@ fn is_ignored(letter: char) -> bool {
 
 /// Thai, Lao, Burmese, Khmer, Japanese, Chinese, and Korean, whose particles join their words.
 fn is_unspaced(letter: char) -> bool {
-    matches!(u32::from(letter), 0xe00..=0xeff | 0x1000..=0x11ff | 0x1780..=0x17ff | 0x3000..=0x9fff | 0xac00..=0xd7ff | 0xf900..=0xfaff | 0x2_0000..=0x3_ffff)
+    matches!(u32::from(letter), 0xe00..=0xeff | 0x1000..=0x11ff | 0x1780..=0x17ff | 0x3000..=0x9fff)
+        || matches!(u32::from(letter), 0xac00..=0xd7ff | 0xf900..=0xfaff | 0x2_0000..=0x3_ffff)
 }

@@ -94,11 +94,18 @@ impl Shared {
         self.unavailable(match state.failure.clone().or(outage.map(|error| error.to_string())) {
             _ if state.started_at.is_none() => "it is not running; add it to a supervision tree".to_owned(),
             Some(failure) => failure,
-            None if !state.is_built => format!("it is being built, and has {compared} states and items so far"),
-            None if !state.is_complete => format!("it is being compared with the store, and has checked {compared} states and items"),
-None if state.waiting_keys == 0 => format!("its last step began {:.0?} ago; the store or this machine is slow", state.lag()),
+            None if !state.is_built => {
+                format!("it is being built, and has {compared} states and items so far")
+            }
+            None if !state.is_complete => {
+                format!("it is being compared with the store, and has checked {compared} states and items")
+            }
+            None if state.waiting_keys == 0 => {
+                format!("its last step began {:.0?} ago; the store or this machine is slow", state.lag())
+            }
             None => format!(
-                "it is {:.0?} and {} keys behind the store; let bulk work call `catch_up`, or use `allow_stale`",
+                "it is {:.0?} and {} keys behind the store; let bulk work call `catch_up`, or use \
+                 `allow_stale`",
                 state.lag(),
                 state.waiting_keys
             ),

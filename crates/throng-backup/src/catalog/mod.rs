@@ -149,8 +149,8 @@ impl Catalog {
         }
         if target == Target::Latest && point.time > self.written_at.plus(CLOCK_ERROR_MAX) {
             return Err(invalid(format_args!(
-                "the point {} is dated {}, which is later than its upload, so it may not be the newest; name a point of \
-         `throng store points --all`",
+                "the point {} is dated {}, which is later than its upload, so it may not be the newest; \
+         name a point of `throng store points --all`",
                 point.id,
                 local_time(point.time)
             )));
@@ -315,8 +315,8 @@ impl Catalog {
         let ids = BTreeSet::from_iter(beside.iter().map(|point| Some(point.id)));
         let Some(rival) = beside.iter().rfind(|point| ids.contains(&point.parent)) else { return Ok(()) };
         Err(invalid(format_args!(
-            "two copies of the store have written backups, as after a machine was cloned or rolled back; name the \
-             point that you mean: {} of {}, or {} of {}",
+            "two copies of the store have written backups, as after a machine was cloned or rolled \
+             back; name the point that you mean: {} of {}, or {} of {}",
             chosen.id,
             local_time(chosen.time),
             rival.id,

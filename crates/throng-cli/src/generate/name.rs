@@ -8,7 +8,8 @@ const CHARACTERS_MAX: usize = 40;
 
 /// Modules and crates that a project or a later generator uses, and types that macros expand to.
 const RESERVED: &str = "add alloc argon2 bin core err getrandom layout lettre lib main none ok option \
-    percent_encoding send serde serde_json sha2 some sqlx std string sync test tests throng throng_test tokio tracing vec";
+    percent_encoding send serde serde_json sha2 some sqlx std string sync test tests throng throng_test \
+    tokio tracing vec";
 
 /// Its words, in lower case.
 #[derive(Clone, Debug)]

@@ -126,7 +126,8 @@ pub(super) enum StoreCommand {
     /// The backup of a sharded store fits any number of shards. --folder or --database becomes the home, and
     /// gets all data unless --shard names further shards.
     Restore(RestoreArgs),
-    /// Makes the keys for continuous backups: writes the private key to a new file, and prints the public key.
+    /// Makes the keys for continuous backups: writes the private key to a new file, and prints the public
+    /// key.
     Keygen {
         /// The new file.
         file: PathBuf,

@@ -17,8 +17,9 @@ use crate::sanitize;
 
 /// A plan shows the differences of this many restored keys, and lists all other keys.
 const SHOWN_MAX: u64 = 20;
-const LIMITS: &str = "An undo does not take back timers, posted messages, jobs, events, shared tables, or what \
-    has left the store,\nsuch as mails and payments. If the program has made the mistake, deploy its fix first.";
+const LIMITS: &str = "An undo does not take back timers, posted messages, jobs, events, shared tables, \
+    or what has left the store,\nsuch as mails and payments. If the program has made the mistake, \
+    deploy its fix first.";
 const NO_FEATURE: &str = "the program has no continuous backups, from which an undo reads the earlier states";
 
 #[derive(Debug, Args)]

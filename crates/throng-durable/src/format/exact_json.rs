@@ -1,6 +1,7 @@
 //! Writes a stored value of any type as JSON, whole and in its order (U80). Pure.
 //!
-//! It makes text. A `Value` would sort the entries of maps, and overflow the stack when a deep one is dropped.
+//! It makes text. A `Value` would sort the entries of maps, and overflow the stack when a deep one is
+//! dropped.
 
 use std::{collections::BTreeSet, fmt, iter};
 

@@ -1,7 +1,8 @@
 //! Leases and claims: let one node at a time run an exclusive process (U21, U22).
 //!
 //! ```text
-//!   keeper of a key ─► claim ─► lease of its node ◄─ renewer        watcher of each node ─► revokes silent leases
+//!   keeper of a key ─► claim ─► lease of its node ◄─ renewer        watcher of each node ─► revokes silent
+//! leases
 //! ```
 //!
 //! A claim counts until it is released or its lease is gone. Both are entries of the store, in the format of
@@ -63,10 +64,10 @@ pub(crate) use self::{
     watcher::Watcher,
 };
 pub use self::{named::NamedClaim, renewer::LeaseUse};
-use crate::store::{Space, Store};
-
-pub(crate) static LEASES: Space = Space::of_throng("throng.leases");
-pub(crate) static CLAIMS: Space = Space::of_throng("throng.claims");
+use crate::{
+    format::{CLAIMS, LEASES},
+    store::Store,
+};
 
 /// The hint that a lease has become active, which ends the long pauses of the watchers.
 const ACTIVATED: &str = "throng.leases.activated";

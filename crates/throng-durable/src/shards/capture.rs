@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     backup::{BACKUPS, paced},
-    lease::{CLAIMS, LEASES},
+    format::{CLAIMS, LEASES},
     store::{LogPosition, PositionedExport, Snapshot, SnapshotPage, Store, StoreError},
 };
 

@@ -196,7 +196,8 @@ impl MirrorFile {
         let broken = sources.iter().position(|count| count.unreadable > count.readable);
         let mut problem = None;
         if let Some(source) = broken.or_else(|| sources.iter().position(|count| count.unreadable > 0)) {
-            let sql = "SELECT problem FROM throng_values INDEXED BY throng_problems WHERE source = ? AND problem NOT NULL";
+            let sql = "SELECT problem FROM throng_values INDEXED BY throng_problems WHERE source = ? \
+                AND problem NOT NULL";
             problem = self
                 .connection
                 .prepare_cached(sql)?

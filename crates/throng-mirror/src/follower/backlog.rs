@@ -1,7 +1,7 @@
 //! The keys that a mirror has yet to read (U82).
 //!
-//! It works in *rounds*. The keys that arrive during one round wait for the next, each of them once. So a busy
-//! key cannot keep a round from ending.
+//! It works in *rounds*. The keys that arrive during one round wait for the next, each of them once. So a
+//! busy key cannot keep a round from ending.
 
 use std::{collections::BTreeSet, mem, sync::atomic::Ordering::SeqCst};
 

@@ -94,7 +94,8 @@ impl Follower<'_> {
             }
             _ => warn_limited(
                 name,
-                "a row function of the mirror is not pure; it must not use a clock, or the order of a `HashSet`",
+                "a row function of the mirror is not pure; it must not use a clock, or the order of a \
+                 `HashSet`",
                 source,
             ),
         }

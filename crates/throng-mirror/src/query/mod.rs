@@ -43,7 +43,8 @@ impl<T: DeserializeOwned> SqlQuery<T> {
         SqlQuery { queries: queries.clone(), request, row: PhantomData }
     }
 
-    /// Reads the mirror as it is, even while it is behind or the store is down. Only a first build is awaited.
+    /// Reads the mirror as it is, even while it is behind or the store is down. Only a first build is
+    /// awaited.
     pub fn allow_stale(mut self) -> Self {
         self.request.allows_stale = true;
         self

@@ -184,8 +184,9 @@ fn refusal_of(schema: &Schema, action: AuthAction<'_>) -> Option<String> {
                 .find(|column| column.name == column_name)?;
             matches!(column.kind, ColumnKind::Words | ColumnKind::Scope).then(|| {
                 format!(
-                    "`{table_name}.{column_name}` has folded words, which only `{table_name}(search_words(?))` can \
-                     use; to select or compare a value, put it into an UNINDEXED column"
+                    "`{table_name}.{column_name}` has folded words, which only \
+                     `{table_name}(search_words(?))` can use; to select or compare a value, put it into \
+                     an UNINDEXED column"
                 )
             })
         }

@@ -63,7 +63,7 @@ impl Account {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "another test runs it as its program"]
+#[ignore = "needs the variables of the test that runs it as a program"]
 async fn run_as_child() {
     let [Ok(name), Ok(url), Ok(public_key)] = ["NODE", "BACKUP_URL", "PUBLIC_KEY"].map(env::var) else {
         return;

@@ -63,14 +63,16 @@ async fn u83_types_of_other_crates_return_as_they_were_inserted() {
     };
     let mut desk = Desk::in_memory().await;
     desk.edit(1, "acme", "first").await;
-    let schema = "CREATE TABLE lines (tags, next TEXT, stage TEXT, is_paid BOOLEAN, price REAL, day TEXT, at TEXT, id TEXT)";
+    let schema = "CREATE TABLE lines (tags, next TEXT, stage TEXT, is_paid BOOLEAN, price REAL, day \
+        TEXT, at TEXT, id TEXT)";
     let inserted = line.clone();
     desk.replace_mirror(
         Mirror::builder("desk", schema)
             .states(&desk.tickets, move |_, _, rows| rows.insert("lines", &inserted)),
     )
     .await;
-    let sql = "SELECT * FROM lines WHERE id = :id AND date(at) = :day AND price = :price AND price < 10 AND stage = 'Open'";
+    let sql = "SELECT * FROM lines WHERE id = :id AND date(at) = :day AND price = :price AND price < 10 \
+        AND stage = 'Open'";
     assert_eq!(desk.select::<Line>(sql, &line).await, [line]);
 }
 

@@ -36,7 +36,8 @@ async fn u88_no_typed_text_fails_or_leaves_its_scope() {
         desk.edit(id, org, "title").await;
         desk.comment(id, [0], "refund").await;
     }
-    let sql = "SELECT ticket FROM words(search_words(?1, ?2)) UNION SELECT ticket FROM words(search_prefix(?1, ?2))";
+    let sql = "SELECT ticket FROM words(search_words(?1, ?2)) UNION SELECT ticket FROM \
+        words(search_prefix(?1, ?2))";
     assert_eq!(desk.select::<u32>(sql, ("refund", "acme")).await, [0]);
     let in_column = "SELECT ticket FROM words('body:' || search_words(?1, ?2))";
     assert_eq!(desk.select::<u32>(in_column, ("refund", "acme")).await, [0]);
