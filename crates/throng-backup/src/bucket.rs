@@ -34,7 +34,7 @@ const CAUSE_CHARACTERS_MAX: usize = 600;
 /// A restore outlasts an outage of this length.
 const DOWNLOAD_RETRY_TIME: Duration = Duration::from_secs(60);
 /// It sorts after all points.
-const PROBE: &str = "probe";
+pub(crate) const PROBE: &str = "probe";
 const NO_KEYS: &str = "the bucket needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add \
     `credentials=role` to the URL's query for the role of an AWS machine";
 

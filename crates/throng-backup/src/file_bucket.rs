@@ -2,7 +2,10 @@
 
 use std::{fmt, time::Duration};
 
-use crate::{BackupOptions, BackupsError, bucket::Bucket};
+use crate::{
+    BackupOptions, BackupsError,
+    bucket::{Bucket, PROBE},
+};
 
 const FOLDER: &str = "files";
 /// It is below the `request_timeout` of an endpoint, so that a client gets the error.
@@ -25,6 +28,19 @@ impl FileBucket {
     /// Its URL or path, without keys.
     pub fn location(&self) -> &str {
         &self.0.location
+    }
+
+    /// Tests the bucket, and marks it as one of files.
+    ///
+    /// # Errors
+    ///
+    /// The bucket fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// It can be repeated.
+    pub async fn prepare(&self) -> Result<(), String> {
+        self.0.within(TIMEOUT, self.0.probe(FOLDER)).await.map_err(text)
     }
 
     /// Writes an object.
@@ -50,7 +66,11 @@ impl FileBucket {
     ///
     /// It only reads.
     pub async fn get(&self, name: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, String> {
-        self.0.within(TIMEOUT, self.0.get(FOLDER, name, bytes_max)).await.map_err(text)
+        let object = self.0.within(TIMEOUT, self.0.get(FOLDER, name, bytes_max)).await.map_err(text)?;
+        if object.is_none() {
+            self.check_prepared().await?;
+        }
+        Ok(object)
     }
 
     /// Deletes those of a few objects that exist.
@@ -63,9 +83,8 @@ impl FileBucket {
     ///
     /// Some of them may be deleted.
     pub async fn delete(&self, names: Vec<String>) -> Result<(), String> {
-        self.0.within(TIMEOUT, self.0.delete(FOLDER, names)).await.map_err(text)?;
-        // A missing bucket or folder would pass for missing objects. A full one has room only now.
-        self.0.probe(FOLDER).await.map_err(text)
+        self.check_prepared().await?;
+        self.0.within(TIMEOUT, self.0.delete(FOLDER, names)).await.map_err(text)
     }
 
     /// Visits the name of each object.
@@ -79,6 +98,13 @@ impl FileBucket {
     /// It only reads.
     pub async fn list(&self, mut visit: impl FnMut(&str)) -> Result<(), String> {
         self.0.list(FOLDER, |object| visit(&object.name)).await.map_err(text)
+    }
+
+    /// Otherwise a wrong location would pass for missing objects.
+    async fn check_prepared(&self) -> Result<(), String> {
+        let probe = self.0.within(TIMEOUT, self.0.get(FOLDER, PROBE, 0)).await.map_err(text)?;
+        let advice = "correct the URL, mount its disk, or copy all objects there";
+        probe.map(drop).ok_or_else(|| format!("there are no files at {}; {advice}", self.location()))
     }
 }
 

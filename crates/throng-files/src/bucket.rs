@@ -35,6 +35,10 @@ mod absent {
             match *self {}
         }
 
+        pub(crate) async fn prepare(&self) -> Result<(), String> {
+            match *self {}
+        }
+
         pub(crate) async fn put(&self, _: &str, _: Vec<u8>) -> Result<(), String> {
             match *self {}
         }

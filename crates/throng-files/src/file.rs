@@ -31,7 +31,7 @@ impl StoredFile {
         self.key.to_string()
     }
 
-    /// The name, without folders and control characters, and with at most 200 letters.
+    /// The name, without slashes and control characters, and with at most 200 letters.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -57,8 +57,8 @@ fn clean(name: &str) -> String {
     let is_hidden = |letter: &char| {
         letter.is_control() || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
     };
-    let last = name.rsplit(['/', '\\']).next().unwrap_or_default();
-    let mut letters = Vec::from_iter(last.trim().chars().filter(|letter| !is_hidden(letter)));
+    let name = name.replace(['/', '\\'], "-");
+    let mut letters = Vec::from_iter(name.trim().chars().filter(|letter| !is_hidden(letter)));
     if letters.len() > NAME_LETTERS_MAX {
         letters.drain(NAME_LETTERS_MAX / 2..letters.len() - NAME_LETTERS_MAX / 2);
     }

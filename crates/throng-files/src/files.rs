@@ -53,6 +53,8 @@ impl Files {
             store: store.clone(),
             bucket: options.open()?,
             options,
+            chunk_turn: Default::default(),
+            is_bucket_prepared: AtomicBool::new(false),
             is_supervised: AtomicBool::new(false),
         });
         add_file_eraser(store, Arc::<Storage>::downgrade(&storage));

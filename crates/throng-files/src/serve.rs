@@ -53,6 +53,10 @@ pub(crate) async fn serve(
     let size = file.size;
     let tag = format!("\"{}\"", file.sha256);
     let headers = headers_of(file, &tag);
+    let required = text_of(request, header::IF_MATCH);
+    if !matches!(required, "" | "*") && !required.contains(&tag) {
+        return Ok(StatusCode::PRECONDITION_FAILED.into_response());
+    }
     let known = text_of(request, header::IF_NONE_MATCH);
     if known == "*" || known.contains(&tag) {
         return Ok((StatusCode::NOT_MODIFIED, headers).into_response());

@@ -6,6 +6,7 @@ use throng_durable::{
     __private::{FileKey, Timestamp, decode, encode},
     Revision, Store, StoreError, Transaction,
 };
+use tokio::sync::Mutex;
 
 use crate::{
     FileError, FileOptions,
@@ -17,6 +18,9 @@ pub(crate) struct Storage {
     pub(crate) store: Store,
     pub(crate) bucket: Option<FileBucket>,
     pub(crate) options: FileOptions,
+    /// Uploads take turns, so that a call waits behind one chunk at most.
+    pub(crate) chunk_turn: Mutex<()>,
+    pub(crate) is_bucket_prepared: AtomicBool,
     pub(crate) is_supervised: AtomicBool,
 }
 

@@ -77,7 +77,13 @@ impl Upload {
         let mut key = FileKey([0; _]);
         getrandom::fill(&mut key.0).map_err(StoreError::unavailable)?;
         let bucket = match &storage.bucket {
-            Some(bucket) if !is_trial_copy(&storage.store).await? => Some(bucket.location().to_owned()),
+            Some(bucket) if !is_trial_copy(&storage.store).await? => {
+                if !storage.is_bucket_prepared.load(SeqCst) {
+                    bucket.prepare().await.map_err(FileError::Bucket)?;
+                    storage.is_bucket_prepared.store(true, SeqCst);
+                }
+                Some(bucket.location().to_owned())
+            }
             _ => None,
         };
         let file = StoredFile::empty(key, name);
@@ -112,6 +118,7 @@ impl Upload {
         if let Some(bucket) = self.storage.bucket_of(&self.saved.record)? {
             return bucket.put(&object_name(key, number), chunk).await.map_err(FileError::Bucket);
         }
+        let _turn = self.storage.chunk_turn.lock().await;
         if let Some(shortage) = store.shortage() {
             return Err(shortage.into());
         }

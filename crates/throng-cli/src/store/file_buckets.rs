@@ -79,7 +79,7 @@ async fn find_missing(
             if !is_listed {
                 if !is_trial_copy(store).await? {
                     output.note(&format!(
-                        "This store will delete files at {}. A copy beside its original needs `--trial`.",
+                        "Warning: this store will delete files at {}; a copy for tests needs `--trial`",
                         text::line(bucket.location())
                     ));
                 }

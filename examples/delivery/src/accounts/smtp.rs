@@ -91,6 +91,8 @@ fn is_permanent(error: &smtp::Error) -> bool {
 /// One line that no reader decodes any further.
 fn header_text(text: &str) -> String {
     let text = text.replace(char::is_control, " ").replace("=?", "= ?");
+    // Between encoded words, lettre loses a run of spaces.
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
     text.chars().take(HEADER_LETTERS_MAX).collect()
 }
 

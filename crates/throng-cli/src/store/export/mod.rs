@@ -85,8 +85,15 @@ pub(super) fn run(
         stored_files::write_all(attached, &scratch, &mut FileBuckets::new(&args.files), &mut files, output)
             .await
     };
-    run_detached(async { Interrupts::catch()?.run(export).await })?;
-    finish(files, manifest, args, output)
+    let lost = run_detached(async { Interrupts::catch()?.run(export).await })?;
+    finish(files, manifest, args, output)?;
+    if lost > 0 {
+        return Err(format!(
+            "the export lacks {lost} files that are missing or damaged; files.jsonl has them"
+        )
+        .into());
+    }
+    Ok(())
 }
 
 async fn copy(mut snapshot: Box<dyn Snapshot>, scratch: &Scratch) -> Result<(), StoreError> {

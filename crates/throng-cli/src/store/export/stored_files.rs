@@ -22,14 +22,15 @@ use crate::{
     store::{file_buckets::FileBuckets, output::Output},
 };
 
-/// Writes `files/KEY` and a row for each file.
+/// Writes `files/KEY` and a row for each file. Returns how many are lost, although they were not erased.
 pub(super) async fn write_all(
     keys: BTreeSet<FileKey>,
     scratch: &Scratch,
     buckets: &mut FileBuckets<'_>,
     export: &mut ExportFiles,
     output: &mut Output,
-) -> Result<(), Box<dyn Error>> {
+) -> Result<u64, Box<dyn Error>> {
+    let mut lost = 0;
     for (done, &key) in keys.iter().enumerate() {
         output.progress_after_a_second(&format!("wrote {done} of {} files", keys.len()));
         let name = format!("files/{}", hexadecimal(&key.0));
@@ -47,6 +48,7 @@ pub(super) async fn write_all(
             {
                 output.note(&format!("Warning: {error}"));
                 fs::remove_file(path)?;
+                lost += u64::from(record_of(key, scratch)?.is_some());
                 row.plain("missing", error.to_string())
             }
             Err(error) => {
@@ -55,7 +57,12 @@ pub(super) async fn write_all(
         };
         export.write(row)?;
     }
-    Ok(())
+    Ok(lost)
+}
+
+fn record_of(key: FileKey, scratch: &Scratch) -> Result<Option<Record>, Box<dyn Error>> {
+    let entry = scratch.get(LAYER, &FILES, &key.0)?;
+    Ok(entry.map(|entry| decode(&entry.value)).transpose()?.filter(Record::is_complete))
 }
 
 async fn write(
@@ -65,8 +72,7 @@ async fn write(
     buckets: &mut FileBuckets<'_>,
 ) -> Result<Record, Box<dyn Error>> {
     let mut file = File::create_new(path)?;
-    let record = scratch.get(LAYER, &FILES, &key.0)?.map(|entry| decode(&entry.value)).transpose()?;
-    let record = record.filter(Record::is_complete).ok_or_else(|| FileError::Gone(key.to_string()))?;
+    let record = record_of(key, scratch)?.ok_or_else(|| FileError::Gone(key.to_string()))?;
     for number in 0..record.chunks {
         let chunk = match buckets.of(&record)? {
             Some(bucket) => bucket.get(&object_name(key, number), record.chunk_bytes()).await?,

@@ -50,6 +50,7 @@ async fn u97_ranges_and_tags_are_answered() {
         get(&gallery, &file, &[("range", "bytes=0-0"), ("if-range", "\"other\"")]).await.status(),
         200
     );
+    assert_eq!(get(&gallery, &file, &[("if-match", "\"other\"")]).await.status(), 412);
     gallery.set_cover(1, Some(&file)).await;
     gallery.albums.erase(&1).await.unwrap();
     assert_eq!(get(&gallery, &file, &[("if-none-match", &tag)]).await.status(), 410);

@@ -43,8 +43,8 @@ impl Hooks for Disk {
 #[tokio::test(start_paused = true)]
 async fn u93_a_file_has_a_name_a_type_a_size_and_a_checksum() {
     let files = Gallery::in_memory().await.files;
-    let file = files.put("C:\\scans\\Zoë\r\n.PNG", "abc").await.unwrap();
-    assert_eq!((file.name(), file.media_type(), file.size()), ("Zoë.PNG", "image/png", 3));
+    let file = files.put("12/2026 Zoë\r\n.PNG", "abc").await.unwrap();
+    assert_eq!((file.name(), file.media_type(), file.size()), ("12-2026 Zoë.PNG", "image/png", 3));
     assert_eq!(file.sha256(), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
     for size in [0, 1, (255 << 10) - 1, 255 << 10, (255 << 10) + 1] {
         let parts = Vec::from_iter(content(size).chunks(70_000).map(|part| io::Result::Ok(part.to_vec())));
@@ -96,4 +96,6 @@ async fn u93_a_bucket_gets_only_new_files_and_cannot_change_them() {
         fs::write(object.unwrap().path(), "now").unwrap();
     }
     assert!(matches!(files.read(&new).await, Err(FileError::Damaged(_))));
+    fs::remove_dir_all(site.folder.join("files")).unwrap();
+    assert!(files.read(&new).await.unwrap_err().to_string().contains("mount its disk"));
 }
