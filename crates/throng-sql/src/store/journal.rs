@@ -33,6 +33,8 @@ const RESTART_PAUSE: Duration = Duration::from_secs(30);
 const LIMIT_LOCKS: &str = concat!("SET LOCAL lock_timeout = '2s'; SELECT ", limit_lock!());
 const HAS_TRIGGERS: &str = "SELECT FROM pg_trigger WHERE tgrelid = 'throng_records'::regclass
     AND tgname LIKE 'throng_journal_%' HAVING count(*) = 3";
+const HAS_DISABLED_TRIGGER: &str = "SELECT FROM pg_trigger WHERE tgrelid = 'throng_records'::regclass
+    AND tgname LIKE 'throng_journal_%' AND tgenabled NOT IN ('O', 'A')";
 const MAY_CREATE_TRIGGERS: &str = "SELECT WHERE has_table_privilege('throng_records', 'TRIGGER')
     AND has_schema_privilege(current_schema(), 'CREATE')";
 
@@ -43,13 +45,16 @@ macro_rules! running_state {
     };
 }
 
-/// A restored dump or a copied database has the same row, but other transaction ids.
+/// A restored dump or a copied database has the same row, but other transaction ids. A trigger that was
+/// disabled for a while has another `xmin`.
 const STATE: &str = concat!(
-    "SELECT hashtextextended(concat_ws(' ', pg_relation_filepath('throng_records'), ",
+    "SELECT hashtextextended(concat_ws(' ', versions, pg_relation_filepath('throng_records'), ",
     server_start!(),
     "), origin), purges, pg_snapshot_xmax(pg_current_snapshot())::text::int8,
         ARRAY(SELECT pg_snapshot_xip(pg_current_snapshot())::text::int8),
-        marked_at < clock_timestamp() - interval '5 minutes' OR purging IS NOT NULL FROM ",
+        marked_at < clock_timestamp() - interval '5 minutes' OR purging IS NOT NULL
+    FROM (SELECT sum(xmin::text::int8) AS versions FROM pg_trigger WHERE tgrelid = 'throng_records'::regclass
+        AND tgname LIKE 'throng_journal_%' AND tgenabled IN ('O', 'A') HAVING count(*) = 3) enabled, ",
     running_state!()
 );
 
@@ -70,7 +75,8 @@ const CONTINUE_PURGE: &str = "WITH due AS (
         SELECT purging FROM throng_journal_state WHERE only_row AND purging IS NOT NULL FOR UPDATE SKIP LOCKED
     ), purged AS (
         DELETE FROM throng_journal WHERE ctid = ANY(ARRAY(SELECT ctid FROM throng_journal
-            WHERE writer < pg_snapshot_xmax((TABLE due)) AND pg_visible_in_snapshot(writer, (TABLE due)) LIMIT 5000))
+            WHERE writer < pg_snapshot_xmax((TABLE due)) AND pg_visible_in_snapshot(writer, (TABLE due))
+            LIMIT 5000))
         RETURNING true
     )
     UPDATE throng_journal_state SET purging = NULL FROM due WHERE (SELECT count(*) FROM purged) < 5000";
@@ -138,6 +144,11 @@ impl Journal {
 
 /// Finds out without a lock whether the journal can be started.
 async fn check_rights(session: &mut Session) -> Result<(), StoreError> {
+    if has_row(session, HAS_DISABLED_TRIGGER).await? {
+        return Err(StoreError::unavailable(
+            "the triggers for mirrors are disabled; run `ALTER TABLE throng_records ENABLE TRIGGER USER`",
+        ));
+    }
     if has_row(session, HAS_TRIGGERS).await? {
         let rights = [("throng_journal", "SELECT DELETE"), ("throng_journal_state", "SELECT INSERT UPDATE")];
         return session.require_rights(&rights).await;

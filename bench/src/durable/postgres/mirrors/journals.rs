@@ -93,6 +93,10 @@ async fn compare(
 async fn keep_reading(stores: &[Store]) -> Result<Infallible, Failure> {
     let mut readers =
         Vec::from_iter(stores.iter().map(|store| Journals::new(store, Vec::new(), Default::default())));
+    for reader in &mut readers {
+        // The first read after the end of a journal fails, and the next starts it.
+        drop(reader.read().await);
+    }
     loop {
         for reader in &mut readers {
             while reader.read().await?.has_more {}

@@ -79,6 +79,10 @@ async fn u81_postgres_keeps_a_late_commit_through_pages_and_purges_and_reports_e
             .await
     };
     expect_gap().await;
+    server.execute("DROP FUNCTION throng_write_journal CASCADE").await;
+    expect_gap().await;
+    server.execute("ALTER TABLE throng_records DISABLE TRIGGER USER, ENABLE TRIGGER USER").await;
+    expect_gap().await;
     server.kill();
     server.restart().await;
     expect_gap().await;
