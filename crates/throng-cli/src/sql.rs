@@ -57,8 +57,7 @@ pub(crate) fn run(cli: &Cli, args: &SqlArgs) -> Result<(), Box<dyn Error>> {
         return Err("choose either `--json` or `--csv`".into());
     }
     let request = StoreRequest::Sql { mirror: args.mirror.clone(), request: args.request()? };
-    let socket =
-        target::choose_for_store(cli, |nodes| node_of_store(nodes, args.store.as_deref(), None))?;
+    let socket = target::choose_for_store(cli, |nodes| node_of_store(nodes, args.store.as_deref(), None))?;
     let mut client = Client::connect(&socket).map_err(sanitize::error)?;
     let mut reply = client.ask(&Request::Store { store: args.store.clone(), request }).map_err(explain)?;
     let mut output = Output::new(cli.json, false);
