@@ -31,8 +31,10 @@ pub(crate) async fn run(mut plan: Plan, socket: Option<TcpListener>) -> Result<(
     tracing::info!(node = node.name(), pid = std::process::id(), "starting");
 
     let cluster = Cluster::new(&node, settings.cluster.clone())?;
-    let store = store::open(&node, &cluster, &settings.folder, &settings.store, &settings.shards).await;
     let is_command = !plan.arguments.is_empty();
+    let mut home = settings.store.clone();
+    home.options.eligible &= !is_command;
+    let store = store::open(&node, &cluster, &settings.folder, &home, &settings.shards).await;
     let store =
         store.map_err(|error| if is_command { format!("{error}\n\n{BESIDE}").into() } else { error })?;
     let tree = Supervisor::rest_for_one(plan.name).child(&cluster).child(&store);

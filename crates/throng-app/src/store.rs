@@ -19,7 +19,7 @@ use crate::part::AppError;
 pub(crate) struct StoreSettings {
     pub(crate) folder: Option<PathBuf>,
     pub(crate) voters: Vec<String>,
-    options: RaftOptions,
+    pub(crate) options: RaftOptions,
     pub(crate) url: Option<Secret>,
     #[cfg(feature = "sql")]
     database: throng_sql::DatabaseOptions,

@@ -66,10 +66,10 @@ pub use crate::{
         StateInfo, StatusRowInfo, StatusTableInfo, TreeInfo, WorkInfo,
     },
     store::{
-        BackupInfo, BackupStatusInfo, CountInfo, DurableProcessInfo, DurableStateInfo, IndexInfo, PageInfo,
-        ProgressInfo, ProjectionInfo, QueryFilter, RebalanceInfo, RebalancePlanInfo, ReplicationInfo,
-        RowInfo, ShardInfo, ShardsInfo, SlotMoveInfo, SqlRequest, StoreOutlineInfo, StoreRequest,
-        StoreStatusInfo, StoredMessageInfo, TimerInfo, VoterChangeInfo, VoterInfo, node_of_jobs,
-        node_of_store,
+        BackupInfo, BackupStatusInfo, CountInfo, DurableProcessInfo, DurableStateInfo, IndexInfo,
+        LayoutReply, LayoutRequest, LayoutTarget, PageInfo, ProgressInfo, ProjectionInfo, QueryFilter,
+        RebalanceInfo, RebalancePlanInfo, ReplicationInfo, RowInfo, ShardInfo, ShardsInfo, SlotMoveInfo,
+        SqlRequest, StoreOutlineInfo, StoreRequest, StoreStatusInfo, StoredMessageInfo, TimerInfo,
+        VoterChangeInfo, VoterInfo, node_of_jobs, node_of_store,
     },
 };

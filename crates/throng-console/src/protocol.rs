@@ -6,9 +6,9 @@ use throng_jobs::inspect::{ChangeCounts, JobDetails, JobPage, JobRef, QueueStatu
 use throng_observer::{SortBy, cluster::Member};
 
 use crate::store::{
-    BackupInfo, CountInfo, DurableProcessInfo, IndexInfo, PageInfo, ProgressInfo, ProjectionInfo,
-    RebalanceInfo, RebalancePlanInfo, ShardsInfo, StoreOutlineInfo, StoreRequest, StoreStatusInfo,
-    StoredMessageInfo, VoterChangeInfo, VoterInfo,
+    BackupInfo, CountInfo, DurableProcessInfo, IndexInfo, LayoutReply, PageInfo, ProgressInfo,
+    ProjectionInfo, RebalanceInfo, RebalancePlanInfo, ShardsInfo, StoreOutlineInfo, StoreRequest,
+    StoreStatusInfo, StoredMessageInfo, VoterChangeInfo, VoterInfo,
 };
 
 /// Limit of the processes that a [`Request::Search`] finds.
@@ -244,6 +244,9 @@ pub enum Reply {
         /// Whether there was a rebalance to cancel.
         was_running: bool,
     },
+    /// The plan, the progress or the result of a growth.
+    #[doc(hidden)]
+    Layout(Box<LayoutReply>),
     /// The job queues, sorted by name.
     #[cfg(feature = "jobs")]
     JobQueues(Vec<QueueStatus>),

@@ -87,6 +87,10 @@ pub mod __private {
         shards::{
             capture::{Capture, Positions},
             journals::{JournalPages, JournalPositions, Journals},
+            layout::{
+                Following, Layout, LayoutGoal, LayoutPlan, LayoutProgress, NodeAnswer, NodeReport,
+                VoterHooks, set_voter_hooks,
+            },
             moment::Moment,
             posts::{PartsFlush, flush_parts},
         },

@@ -6,12 +6,12 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use throng_cluster::{__private::Port, Cluster};
 use throng_durable::{
-    __private::{JournalPage, JournalPosition, LogPosition, PositionedExport},
+    __private::{JournalPage, JournalPosition, LogPosition, PositionedExport, set_voter_hooks},
     Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Replication, Revision,
     Snapshot, Space, Store, StoreError, StoreId, Transaction,
 };
 use throng_runtime::{__private::at_node_end, Exit, ProcessId, readiness::ReadinessCheck};
-use throng_store::{__private::Folder, OpenStoreError};
+use throng_store::__private::Folder;
 use tokio::{
     sync::{Semaphore, watch},
     time::{Instant, sleep, timeout},
@@ -23,12 +23,14 @@ use crate::{
         Proposer, RemoteExport, Request, compact_all, lanes, read_journal, require_shards, split, unexpected,
     },
     format::{Bytes, Message, Operation, Query, Reply},
+    layout::LayoutHooks,
     member::Member,
     monitor,
     options::{Names, check_voters},
+    poller::recruit,
+    role::Role,
     status::VOTERS,
-    storage::{Files, Seed},
-    voter,
+    voter::{self, Opened, open_folder},
 };
 
 /// The reads of one node that the leader works on at a time.
@@ -61,12 +63,14 @@ impl RaftBackend {
         folder: &Path,
         voters: Names,
         options: RaftOptions,
+        role: Role,
     ) -> Result<Store, OpenRaftError> {
         options.check_in_cluster(Port::new(cluster, "").message_bytes_max())?;
         let port = Port::new(cluster, &format!("store/{}", options.name));
         let node = port.node().clone();
         let check = options.name.clone();
-        let member = Arc::new(Member::new(cluster, port, Folder::of_node(&node, folder)?, voters, options));
+        let member =
+            Arc::new(Member::new(cluster, port, Folder::of_node(&node, folder)?, voters, options, role));
         let weak = Arc::downgrade(&member);
         at_node_end(&node, move || {
             if let Some(files) = &weak.upgrade().and_then(|member| member.end_voter()) {
@@ -81,15 +85,17 @@ impl RaftBackend {
             start_turn: tokio::sync::Mutex::default(),
             member,
         };
+        backend.readiness.set_ready(backend.member.role.is_further_shard());
         backend.start_process().await?;
         VOTERS.register(&backend.member);
         let lease_time = backend.member.options.lease_time;
+        let hooks = LayoutHooks(backend.member.clone());
         let store = Store::new(&node, backend);
+        set_voter_hooks(&store, Arc::new(hooks));
         store.set_lease_time(lease_time);
         Ok(store)
     }
 
-    ///
     /// An `async fn` is compiled in the crate that awaits it. Without the box, each application would compile
     /// all of openraft a second time.
     #[inline(never)]
@@ -110,7 +116,7 @@ impl RaftBackend {
         if !member.port.listen(Arc::<Member>::downgrade(member)) {
             return Err(OpenRaftError::AlreadyOpen(member.options.name.clone()));
         }
-        member.change_own(|own| *own = Default::default());
+        member.set_voter(files.is_some());
         member.change_own(|own| own.files = files.as_ref().and_then(|files| files.as_ref().ok()).cloned());
         member.view.modify(|view| view.set_closed(false, Instant::now()));
         let release = Release(member.clone(), self.readiness.clone());
@@ -153,6 +159,7 @@ impl RaftBackend {
         let names = check_voters(names).map_err(StoreError::invalid)?;
         let mut blocked_since = None;
         loop {
+            recruit(&self.member, &names);
             let request = Request::new(&self.member, Operation::SetVoters(names.clone()), true);
             match request.send().await?.1 {
                 Reply::Done => return Ok(()),
@@ -354,21 +361,6 @@ impl fmt::Debug for RaftBackend {
     }
 }
 
-/// The files of a voter, or the damage that the other voters can repair. A client has neither.
-type Opened = Option<Result<Files, OpenRaftError>>;
-
-async fn open_folder(member: &Member) -> Result<Opened, OpenRaftError> {
-    if member.is_voter() {
-        return match voter::open_files(member, false).await {
-            Err(damage) if damage.needs_new_files() && member.voters.len() > 1 => Ok(Some(Err(damage))),
-            opened => Ok(Some(Ok(opened?))),
-        };
-    }
-    let folder = member.folder.clone();
-    member.folder.run(move || Seed::check_is_absent(&folder)).await.ok_or(OpenStoreError::ShuttingDown)??;
-    Ok(None)
-}
-
 async fn run(
     Release(member, readiness): &Release,
     proposer: &Proposer,
@@ -380,15 +372,9 @@ async fn run(
         drop(should_stop.wait_for(|should_stop| *should_stop).await);
         drop(timeout(LAST_COMMIT_TIMEOUT, proposer.turn()).await);
     });
-    let work = async {
-        match files {
-            Some(files) => voter::run(member, files, stop).await,
-            None => stop.await,
-        }
-    };
     tokio::select! {
         biased;
-        () = work => {}
+        () = voter::run(member, files, stop) => {}
         never = monitor::run(member, readiness) => match never {},
     }
 }

@@ -26,11 +26,13 @@
 // `tests/raft/simulated` tests the rules, with negative controls. `tests/raft/voters` runs the conformance
 // suite of stores, and opens files of version 1.
 
+mod alone;
 mod backend;
 mod client;
 mod decide;
 mod error;
 mod format;
+mod layout;
 mod member;
 mod monitor;
 mod options;
@@ -50,9 +52,9 @@ use std::path::Path;
 use throng_cluster::Cluster;
 use throng_durable::Store;
 
-use self::backend::RaftBackend;
 #[doc(hidden)]
-pub use self::planted_fault::PlantedFault;
+pub use self::{alone::open_alone, planted_fault::PlantedFault};
+use self::{backend::RaftBackend, role::Role};
 pub use self::{
     error::{OpenRaftError, RecoverError},
     options::RaftOptions,
@@ -63,6 +65,7 @@ pub use self::{
 ///
 /// A voter keeps a copy of the data in its folder. Any other node is a client, and has no files. The store is
 /// created when all voters have started with empty folders, and serves while a majority of them runs.
+/// From then on the store knows its voters, and [`Store::set_voters`] can make any running node one of them.
 ///
 /// It does not wait for the other nodes. Operations wait up to 3 s for a leader, and the node is not
 /// [ready](throng_runtime::readiness) without one.
@@ -113,7 +116,7 @@ pub async fn open_with(
     options: RaftOptions,
 ) -> Result<Store, OpenRaftError> {
     let voters = options::check_voters(voters).map_err(OpenRaftError::Voters)?;
-    RaftBackend::open(cluster, folder.as_ref(), voters, options).await
+    RaftBackend::open(cluster, folder.as_ref(), voters, options, Role::default()).await
 }
 
 /// Checks a list of voters as [`open`] does, without opening anything.

@@ -7,7 +7,7 @@ use throng_cluster::{
     __private::{Lane, Listener, Port, Responder},
     Cluster,
 };
-use throng_durable::{Announcements, Revision, Space, StoreError};
+use throng_durable::{__private::NodeReport, Announcements, Revision, Space, StoreError};
 use throng_runtime::{
     __private::{ordered_watch, warn_limited},
     Node,
@@ -65,6 +65,7 @@ impl Member {
         folder: Folder,
         voters: Names,
         options: RaftOptions,
+        role: Role,
     ) -> Member {
         let name = port.node().name();
         let location = match voters.contains(name) {
@@ -83,7 +84,7 @@ impl Member {
             port,
             view,
             announcements: Announcements::default(),
-            role: Role::default(),
+            role,
             polls: Mutex::default(),
             announced: Mutex::default(),
             protections: Protections::default(),
@@ -101,7 +102,22 @@ impl Member {
     }
 
     pub(crate) fn is_voter(&self) -> bool {
+        self.view.borrow().is_voter()
+    }
+
+    /// Makes this node a voter that is about to start, or a client.
+    pub(crate) fn set_voter(&self, is_voter: bool) {
+        self.change_own(|own| *own = Own { stage: Stage::starting(self.name()), ..Own::default() });
+        self.view.modify(|view| view.set_voter(is_voter, Instant::now()));
+    }
+
+    pub(crate) fn is_in_settings(&self) -> bool {
         self.voters.contains(self.name())
+    }
+
+    /// Whether no leader has written to its log, or the log is not open.
+    pub(crate) fn has_blank_log(&self) -> bool {
+        self.own.lock().files.as_ref().is_none_or(|files| files.log.is_blank())
     }
 
     pub(crate) fn change_own<T>(&self, change: impl FnOnce(&mut Own) -> T) -> T {
@@ -198,6 +214,20 @@ impl Member {
         }
     }
 
+    fn node_report(&self) -> NodeReport {
+        NodeReport {
+            store: self.view.borrow().store(),
+            zone: self
+                .options
+                .zone
+                .as_ref()
+                .map(|zone| zone.trim().to_lowercase())
+                .filter(|zone| !zone.is_empty()),
+            is_eligible: self.options.eligible,
+            following: self.role.following(),
+        }
+    }
+
     fn dispatch(&self, message: Message, responder: Responder) {
         let (store, to) = match message {
             Message::Standing(standing) => {
@@ -208,6 +238,7 @@ impl Member {
                 return self.announcements.announce(&name, Revision(position));
             }
             Message::AskShards => return respond(responder, &self.answer_about_shards()),
+            Message::AskNode => return respond(responder, &Reply::Node(self.node_report())),
             Message::Consensus { store, to, .. } | Message::Operation { store, to, .. } => (store, to),
         };
         let voter = self.own.lock().voter.clone();

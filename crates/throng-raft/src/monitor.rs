@@ -4,6 +4,7 @@
 use std::{convert::Infallible, sync::Arc, time::Duration};
 
 use throng_cluster::{__private::Lane, ClusterNode};
+use throng_durable::__private::Following;
 use throng_runtime::{__private::warn_limited, readiness::ReadinessCheck};
 use tokio::time::{Instant, timeout};
 
@@ -78,7 +79,7 @@ impl Monitor<'_> {
             let view = member.view.borrow();
             let is_ready =
                 if member.role.is_further_shard() { !view.is_catching_up() } else { view.is_ready() };
-            self.readiness.set_ready(is_ready);
+            self.readiness.set_ready(is_ready && member.role.following() != Following::Starting);
             (
                 view.route(true) == Route::Wait,
                 (view.route(true) == Route::Fail).then(|| view.outage()).flatten(),
@@ -103,18 +104,11 @@ impl Monitor<'_> {
         self.announced = Some((standing, now));
     }
 
-    /// A client has one only to say why it does not vote.
+    /// A client has none.
     fn standing(&self) -> Option<Standing> {
         let member = self.member;
-        let mut standing = member.standing();
+        let mut standing = member.is_voter().then(|| member.standing())?;
         let view = member.view.borrow();
-        if !member.is_voter() {
-            let reason = view.missing_from_settings()?;
-            if self.announced.is_none() {
-                warn_limited(&member.location, "this node is not ready", &reason);
-            }
-            standing.stage = Stage::Waiting(reason);
-        }
         if let Stage::Running(running) = &mut standing.stage {
             running.is_behind = !view.has_caught_up;
             running.slow_links = view.slow_links();

@@ -55,6 +55,12 @@ pub struct RaftOptions {
     /// Whether openraft's own events reach `tracing`. They are many, also at the level `warn`. Default:
     /// false.
     pub log_openraft: bool,
+    /// The zone of this node, such as its data centre or rack. `throng store grow` puts the voters of a shard
+    /// into different zones.
+    pub zone: Option<String>,
+    /// Whether `throng store grow`, `decommission` and `auto-replace` may choose this node as a voter. Turn it
+    /// off on a node whose name or folder does not last. Default: true.
+    pub eligible: bool,
     #[serde(skip)]
     pub(crate) fault: Option<PlantedFault>,
 }
@@ -115,6 +121,8 @@ impl Default for RaftOptions {
             verify_at_start: true,
             scrub_interval: Duration::from_secs(60),
             log_openraft: false,
+            zone: None,
+            eligible: true,
             fault: None,
         }
     }

@@ -14,6 +14,7 @@ use crate::{
     decide::Polls,
     format::{self, Poll, Standing},
     member::Member,
+    options::Names,
 };
 
 pub(crate) struct Poller {
@@ -26,7 +27,7 @@ impl Poller {
     pub(crate) fn start(member: &Arc<Member>) -> Arc<Poller> {
         *member.polls.lock() = Polls::default();
         *member.announced.lock() = None;
-        let port = Port::new(&member.cluster, &format!("poll/{}", member.options.name));
+        let port = port_of(member);
         let poller = Arc::new(Poller { member: member.clone(), port });
         // A link may still hold the poller of the previous start.
         poller.port.stop_listening();
@@ -72,8 +73,22 @@ impl Listener for Poller {
             Ok(Poll::Ask(known)) => self.answer(node, known),
             Ok(Poll::Same(progress)) => view.modify(|view| view.confirm(node, progress, Instant::now())),
             Ok(Poll::Changed(standing)) => view.modify(|view| view.hear(node, *standing, Instant::now())),
+            Ok(Poll::Recruit) => view.modify(|view| view.note_recruitment(Instant::now())),
             // It belongs to a later release.
             Err(_) => {}
         }
     }
+}
+
+/// Asks these nodes to run voters. The request may be lost, and holds only while it is repeated.
+pub(crate) fn recruit(member: &Member, nodes: &Names) {
+    let port = port_of(member);
+    let request = format::encode_message(&Poll::Recruit);
+    for node in nodes {
+        let _ = port.notify(node, Lane::Urgent, &request);
+    }
+}
+
+fn port_of(member: &Member) -> Port {
+    Port::new(&member.cluster, &format!("poll/{}", member.options.name))
 }

@@ -5,12 +5,18 @@ use std::sync::{
     atomic::{AtomicBool, Ordering::Relaxed},
 };
 
+use parking_lot::Mutex;
+use throng_durable::__private::Following;
+
 #[derive(Default)]
 pub(crate) struct Role {
     /// It is set once the program knows shards.
     is_home: OnceLock<bool>,
     /// Whether the program has read or committed. Otherwise its node may be only a voter.
     is_user: AtomicBool,
+    following: Mutex<Following>,
+    /// Whether the store has a layout, which then chooses its voters.
+    has_layout: AtomicBool,
 }
 
 impl Role {
@@ -20,6 +26,22 @@ impl Role {
 
     pub(crate) fn note_use(&self) {
         self.is_user.store(true, Relaxed);
+    }
+
+    pub(crate) fn set_following(&self, following: Following) {
+        *self.following.lock() = following;
+    }
+
+    pub(crate) fn note_layout(&self) {
+        self.has_layout.store(true, Relaxed);
+    }
+
+    pub(crate) fn following(&self) -> Following {
+        self.following.lock().clone()
+    }
+
+    pub(crate) fn has_layout(&self) -> bool {
+        self.has_layout.load(Relaxed)
     }
 
     pub(crate) fn is_user(&self) -> bool {

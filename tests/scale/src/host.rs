@@ -5,13 +5,14 @@ use std::{future::pending, time::Duration};
 use serde_json::json;
 use throng_cluster::Distributed;
 use throng_durable::{Durable, MemoryBackend, Store};
+use throng_jobs::Worker;
 use throng_pubsub::{OtherProcess, Presence, PubSub};
 use throng_runtime::{CallError, ProcessId, Supervisor, readiness};
 use throng_test::SimulatedNode;
 
 use crate::{
     deployment::node_name,
-    servers::{Counter, DurableCounterClient, RemoteRoomClient, Room},
+    servers::{Counter, DurableCounterClient, Nap, RemoteRoomClient, Room},
 };
 
 /// The topic of all presence entries.
@@ -33,6 +34,10 @@ pub enum Part {
     Raft,
     /// This number of `Durable`s.
     Durables(usize),
+    /// Makes the store a home, as in new projects.
+    Home,
+    /// A worker for one queue.
+    Worker,
 }
 
 /// A node with its application. Cloning gives another handle.
@@ -47,7 +52,7 @@ pub struct Host {
     pubsub: Option<PubSub>,
     presence: Option<Presence>,
     rooms: Option<Distributed<Room>>,
-    counters: Vec<Durable<Counter>>,
+    pub(crate) counters: Vec<Durable<Counter>>,
 }
 
 impl Host {
@@ -77,6 +82,8 @@ impl Host {
                     store = throng_raft::open(cluster, "/data", voters).await.expect("the store opens");
                     tree = tree.child(&store);
                 }
+                Part::Home => store = Store::sharded(store).open().await.expect("the store is plain"),
+                Part::Worker => tree = tree.child(Worker::new(&store).job::<Nap>(())),
                 Part::Durables(count) => {
                     for number in 0..*count {
                         let name = format!("counters-{number}");

@@ -9,6 +9,7 @@
 
 pub mod costs;
 mod deployment;
+pub mod home;
 mod host;
 mod meter;
 pub mod report;

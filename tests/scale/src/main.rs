@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeSet, env, process::ExitCode};
 
-use throng_scale::report::{Measurement, cost_table, target_table};
+use throng_scale::report::{Measurement, cost_table, home_table, target_table};
 
 const HELP: &str = "\
 Counts what the nodes of simulated clusters send, and shows how that grows with the cluster.
 
-Usage: cargo xtask bench scale [NODES]...
+Usage: cargo xtask bench scale [home] [NODES]...
 
+  home    measures what nodes with workers, jobs and watches cost the home of a store
   NODES   the size of a cluster, from 4 to 999 (25 50 100)
 
 Each larger size is compared with the smallest. The figures are counts, which do not depend on the machine.
@@ -29,13 +30,18 @@ fn main() -> ExitCode {
         println!("{HELP}");
         return ExitCode::SUCCESS;
     }
-    let sizes = match parse_sizes(&arguments) {
+    let is_home = arguments.first().is_some_and(|word| word == "home");
+    let sizes = match parse_sizes(&arguments[usize::from(is_home)..]) {
         Ok(sizes) => sizes,
         Err(reason) => {
             eprintln!("error: {reason}");
             return ExitCode::FAILURE;
         }
     };
+    if is_home {
+        println!("{}", home_table(sizes));
+        return ExitCode::SUCCESS;
+    }
     let measurements = Vec::from_iter(sizes.into_iter().map(Measurement::take));
     println!("{}", cost_table(&measurements));
     for larger in &measurements[1..] {

@@ -3,6 +3,7 @@
 use crate::{
     Traffic,
     costs::{self, APPLICATION, BroadcastCosts, DistributedCosts, MemberCosts},
+    home::{self, HomeCosts},
     simulate,
 };
 
@@ -69,6 +70,20 @@ pub fn cost_table(measurements: &[Measurement]) -> String {
     table += &line("---", measurements.iter().map(|_| "---:".to_owned()));
     for (name, figure) in ROWS {
         table += &line(name, measurements.iter().map(|size| rounded(figure(size))));
+    }
+    table
+}
+
+/// Measures the load on the home for each size, and returns its table.
+pub fn home_table(sizes: impl IntoIterator<Item = usize>) -> String {
+    let columns = ["an idle node, a second", "a job", "an idle watch, a second"];
+    let mut table = line("frames and syncs of the home's leader", columns.map(str::to_owned));
+    table += &line("---", columns.map(|_| "---:".to_owned()));
+    for nodes in sizes {
+        let HomeCosts { node, job, watch } = run(nodes, "the home", home::measure(nodes));
+        let cells =
+            [node, job, watch].map(|load| format!("{}; {}", rounded(load.frames), rounded(load.syncs)));
+        table += &line(&format!("{nodes} nodes"), cells);
     }
     table
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use throng_durable::{DurableCtx, Persist};
+use throng_jobs::{Job, JobCtx, JobResult};
 use throng_macros::server;
 use throng_runtime::{Ctx, GenServer, Init};
 
@@ -63,4 +64,18 @@ impl GenServer for Room {
 impl Room {
     #[call]
     pub(crate) fn enter(&self) {}
+}
+
+/// A job without work.
+#[derive(serde::Serialize, serde::Deserialize)]
+pub(crate) struct Nap;
+
+impl Job for Nap {
+    const NAME: &str = "nap";
+    type Env = ();
+    type Output = ();
+
+    async fn run(self, (): &(), _: &JobCtx) -> JobResult<()> {
+        Ok(())
+    }
 }

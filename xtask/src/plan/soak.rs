@@ -508,6 +508,8 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             work: Work::Tests(vec![
                 optimized("chaos", "--test-threads 2 shards::runs::z5_").with("THRONG_MINUTES", time.min(20)),
                 optimized("chaos", "shards::runs::the_simulation_"),
+                optimized("shards", "growth::faults:: growth::overload::")
+                    .with("THRONG_SEEDS", 10 * time.clamp(1, 20)),
                 cargo(
                     "test --package throng-durable --lib --profile optimized -- --nocapture shards::model::",
                 )

@@ -63,7 +63,7 @@ const THIRD: Release = Release {
     facade: "",
     programs: &["bank", "carts", "chat", "durable-chaos-node", "room-node", "throng"],
     tests: &[
-        ("bank", "released::"),
+        ("bank", "released:: --skip z16_"),
         ("chaos", "released:: --skip released::workloads::"),
         ("programs", "released::"),
         ("shards", "backends::released::"),

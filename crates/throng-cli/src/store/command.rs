@@ -5,7 +5,12 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 
 use super::{
-    export::ExportArgs, query::QueryArgs, rebalance::MoveArgs, restore::RestoreArgs, source::PointArgs,
+    export::ExportArgs,
+    layout::{ReplaceAfter, parse_replace_after},
+    query::QueryArgs,
+    rebalance::MoveArgs,
+    restore::RestoreArgs,
+    source::PointArgs,
     undo::UndoArgs,
 };
 
@@ -34,6 +39,9 @@ pub(crate) const EXAMPLES: &str = "Examples:
   throng store failing --folder data                 failing messages, while the program is stopped
   throng store projections                           the progress of projections and event handlers
   throng store skip balances 4711                    continue a stopped projection without its event
+  throng store grow                                  put data on the nodes that have joined
+  throng store decommission shop-4                   take all data off a node, so that it can leave
+  throng store auto-replace 10m                      let a spare replace a voter that is dead that long
   throng store replace shop-3 shop-4                 replace a voter with another node
   throng store voters shop-1 shop-2 shop-3           set all voters
   throng store shards                                the slots, sizes and rates of a sharded store
@@ -293,11 +301,54 @@ pub(super) enum StoreCommand {
         /// The name of the projector.
         name: String,
     },
+    /// Puts data on the nodes that have joined. The store keeps serving, and no node restarts.
+    ///
+    /// First start each new node with its own name, the secret and a seed. A store with one voter gets three
+    /// voters. After that, each three nodes become a further shard, which takes a share of the sharded
+    /// `Durable`s. The voters of a shard are put into different zones, where nodes name theirs.
+    ///
+    /// The command prints its plan, and asks on a terminal. The nodes do the work, and continue after Ctrl-C or
+    /// a crash: run the command again to watch them.
+    Grow {
+        /// Leaves this many nodes without data, for `throng store auto-replace`.
+        #[arg(long, value_name = "NODES", default_value_t = 0)]
+        spares: usize,
+        #[command(flatten)]
+        moves: MoveArgs,
+        /// Ends the running change. Its finished steps stay.
+        #[arg(long, conflicts_with_all = ["rate", "dry_run"])]
+        cancel: bool,
+    },
+    /// Takes all data off nodes, so that they can stop for good. The store keeps serving.
+    ///
+    /// Other nodes take their places as voters. If too few nodes stay, shards are retired, so check that the
+    /// other disks have room. A node may be dead already, if its shards still have a majority.
+    ///
+    /// The command prints its plan, and asks on a terminal. The nodes do the work, and continue after Ctrl-C or
+    /// a crash: run the command again to watch them.
+    Decommission {
+        /// All nodes that are to leave.
+        #[arg(value_name = "NODE", value_delimiter = ',', required_unless_present = "cancel")]
+        names: Vec<String>,
+        #[command(flatten)]
+        moves: MoveArgs,
+        /// Ends the running change. Its finished steps stay.
+        #[arg(long, conflicts_with_all = ["rate", "dry_run"])]
+        cancel: bool,
+    },
+    /// Lets a spare replace a dead voter, or shows that setting and the spares. It is off by default.
+    ///
+    /// A spare is a running node without data. The store replaces one voter at a time, and only while its shard
+    /// has a majority. A replaced node that comes back deletes its copy, and is a spare.
+    AutoReplace {
+        /// How long a voter has to be dead, such as 10m, or off. Choose more than a reboot takes.
+        #[arg(value_name = "TIME", value_parser = parse_replace_after)]
+        after: Option<ReplaceAfter>,
+    },
     /// Replaces a voter with a node that has a different name. The store stays available.
     ///
-    /// First start the new node with an empty folder, and with the new voters in its settings. It copies the
-    /// data, which can take minutes, and then votes. The old voter need not run, but a majority has to.
-    /// Afterwards, name the new voters in the settings of all nodes.
+    /// First start the new node. It copies the data, which can take minutes, and then votes. The old voter
+    /// need not run, but a majority has to. If it runs, it deletes its copy.
     ///
     /// Ctrl-C cancels the change within a few seconds, unless it is complete by then: see
     /// `throng store status`.
@@ -315,9 +366,8 @@ pub(super) enum StoreCommand {
     },
     /// Sets all voters of a replicated store: one, three or five. The store stays available.
     ///
-    /// First start each new node with an empty folder, and with the new voters in its settings. They copy the
-    /// data, which can take minutes, and then all changes take effect together. Voters that are not named are
-    /// removed. Afterwards, name the new voters in the settings of all nodes.
+    /// First start the new nodes. They copy the data, which can take minutes, and then all changes take
+    /// effect together. Voters that are not named are removed, and delete their copies.
     ///
     /// Ctrl-C cancels the change within a few seconds, unless it is complete by then: see
     /// `throng store status`.
@@ -338,9 +388,10 @@ pub(super) enum StoreCommand {
     /// outbox has the posted messages that are on their way to another shard. It grows while that shard is
     /// unavailable.
     Shards,
-    /// Spreads the slots evenly over all shards in the settings. The store keeps serving.
+    /// Spreads the slots evenly over all shards. The store keeps serving.
     ///
-    /// To add a shard, name it in the settings of all nodes, deploy, and run this command.
+    /// `throng store grow` adds replicated shards. To add a shard in PostgreSQL, name it in the settings of all
+    /// nodes, deploy, and run this command.
     ///
     /// The nodes do the work, and the command watches. After Ctrl-C, or if the node stops, the rebalance
     /// continues: run the command again to watch it, or to change its --rate. The exit code is 0 only when

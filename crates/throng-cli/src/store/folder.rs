@@ -4,6 +4,7 @@ use std::{error::Error, path::Path};
 
 use throng_console::{Reply, StoreAnswer, StoreRequest};
 use throng_durable::Store;
+use throng_raft::OpenRaftError;
 use throng_runtime::Node;
 use throng_store::OpenStoreError;
 
@@ -33,11 +34,24 @@ pub(crate) async fn with_store(
     work: impl AsyncFnOnce(&Store, &mut Output) -> Result<(), Box<dyn Error>>,
 ) -> Result<(), Box<dyn Error>> {
     let node = Node::new("throng");
-    let opening = throng_store::open_existing(&node, folder);
-    let store = output.during(opening, || "checking the store".to_owned()).await.map_err(explain)?;
+    let store = output.during(open(&node, folder), || "checking the store".to_owned()).await?;
     let answered = work(&store, output).await;
     let closed = store.close().await;
     answered.and(closed.map_err(|error| sanitize::error(error).into()))
+}
+
+async fn open(node: &Node, folder: &Path) -> Result<Store, String> {
+    let refusal = match throng_store::open_existing(node, folder).await {
+        Err(refusal @ OpenStoreError::Replicated { .. }) => refusal,
+        opened => return opened.map_err(explain),
+    };
+    match throng_raft::open_alone(node, folder).await {
+        Ok(store) => store.ok_or_else(|| explain(refusal)),
+        Err(error) => Err(match error.downcast_ref() {
+            Some(OpenRaftError::File(OpenStoreError::Locked { .. })) => explain(refusal),
+            _ => sanitize::error(error),
+        }),
+    }
 }
 
 async fn back_up(
@@ -73,7 +87,8 @@ fn explain(error: OpenStoreError) -> String {
             )
         }
         OpenStoreError::Replicated { path } => format!(
-            "{path:?} is the folder of a voter of a replicated store; leave out `--folder` to ask any running node. If a \
+            "{path:?} is the folder of a voter of a replicated store; leave out `--folder` to ask any running node. \
+             `--folder` needs a store's only voter, stopped: `throng store decommission` removes the others. If a \
              majority of the voters is lost for good, see `throng store recover --help`"
         ),
         error => sanitize::error(error),

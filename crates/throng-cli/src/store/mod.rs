@@ -9,6 +9,7 @@ mod file_buckets;
 pub(crate) mod folder;
 mod indexes;
 mod interrupts;
+mod layout;
 pub(crate) mod output;
 pub(crate) mod pages;
 mod points;
@@ -94,6 +95,11 @@ pub(crate) fn run(cli: &Cli, args: &StoreArgs) -> Result<(), Box<dyn Error>> {
         {
             rebalance::run(connect(cli, args)?, args, moves, &mut output)
         }
+        (StoreCommand::Grow { moves, .. } | StoreCommand::Decommission { moves, .. }, None, _)
+            if !moves.dry_run =>
+        {
+            layout::run(connect(cli, args)?, args, moves, &mut output)
+        }
         (command, None, _) => ask_console(cli, args, command.request()?, &mut output),
     }
 }
@@ -122,7 +128,7 @@ pub(crate) fn runtime() -> io::Result<Runtime> {
 }
 
 /// Does not wait for the threads of the work: after an interruption, one may still wait for its input.
-fn run_detached(work: impl Future<Output = Result<(), Box<dyn Error>>>) -> Result<(), Box<dyn Error>> {
+fn run_detached<T>(work: impl Future<Output = Result<T, Box<dyn Error>>>) -> Result<T, Box<dyn Error>> {
     let runtime = runtime()?;
     let result = runtime.block_on(work);
     runtime.shutdown_background();

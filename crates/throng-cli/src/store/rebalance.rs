@@ -20,17 +20,17 @@ const CANCELLATION_CONTINUES: &str =
 
 #[derive(Debug, Args)]
 pub(super) struct MoveArgs {
-    /// Copies at most this much a second: 500kB, 20MB, 1GB. Default: about 17MB.
+    /// Moves slots with at most this much a second: 500kB, 20MB, 1GB. Default: about 17MB.
     ///
     /// A running rebalance takes the new rate, and keeps its rate without this option.
     #[arg(long, value_name = "BYTES", value_parser = parse_rate)]
-    rate: Option<u64>,
+    pub(super) rate: Option<u64>,
     /// Lists the moves, and changes nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
     /// Does not ask.
     #[arg(long, short)]
-    yes: bool,
+    pub(super) yes: bool,
 }
 
 impl MoveArgs {
@@ -71,7 +71,7 @@ pub(super) fn run(
     })
 }
 
-fn only_reply(client: &mut Client, request: &Request) -> Result<Reply, ClientError> {
+pub(super) fn only_reply(client: &mut Client, request: &Request) -> Result<Reply, ClientError> {
     let mut last = client.ask(request)?;
     loop {
         match client.next_reply()? {

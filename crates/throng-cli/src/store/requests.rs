@@ -1,7 +1,7 @@
 //! What a command line asks of a program (pure).
 
 use serde_json::Value;
-use throng_console::StoreRequest;
+use throng_console::{LayoutRequest, LayoutTarget, StoreRequest};
 
 use super::{
     command::{ARGUMENTS_BYTES_MAX, StoreArgs, StoreCommand},
@@ -32,6 +32,7 @@ impl StoreCommand {
         matches!(self, Self::Send { .. } | Self::Reindex { .. } | Self::Migrate { .. } | Self::Undo(_))
             || matches!(self, Self::Table { name: None, .. })
             || matches!(self, Self::Shards | Self::Rebalance { .. } | Self::Retire { .. })
+            || matches!(self, Self::Grow { .. } | Self::Decommission { .. } | Self::AutoReplace { .. })
             || self.shard().is_some()
     }
 
@@ -97,6 +98,24 @@ impl StoreCommand {
             StoreCommand::Status { .. } => StoreRequest::Status,
             StoreCommand::Upgrade { .. } => StoreRequest::Upgrade,
             StoreCommand::Compact { .. } => StoreRequest::Compact,
+            StoreCommand::Grow { cancel: true, .. } | StoreCommand::Decommission { cancel: true, .. } => {
+                StoreRequest::Layout(LayoutRequest::Cancel)
+            }
+            StoreCommand::Grow { spares, .. } => {
+                StoreRequest::Layout(LayoutRequest::Plan(LayoutTarget::Grow { spares: *spares }))
+            }
+            StoreCommand::Decommission { names, .. } => {
+                let nodes = names.iter().map(|name| name.trim().to_owned()).filter(|name| !name.is_empty());
+                let nodes = Vec::from_iter(nodes);
+                if nodes.is_empty() {
+                    return Err("name the nodes that are to leave".to_owned());
+                }
+                StoreRequest::Layout(LayoutRequest::Plan(LayoutTarget::Decommission { nodes }))
+            }
+            StoreCommand::AutoReplace { after: None } => StoreRequest::Layout(LayoutRequest::AutoReplace),
+            StoreCommand::AutoReplace { after: Some(after) } => {
+                StoreRequest::Layout(LayoutRequest::SetAutoReplace { seconds: after.0 })
+            }
             StoreCommand::Shards => StoreRequest::Shards,
             StoreCommand::Rebalance { cancel: true, .. } => StoreRequest::CancelRebalance,
             StoreCommand::Rebalance { moves, .. } => moves.request(None),

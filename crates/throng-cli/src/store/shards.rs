@@ -68,7 +68,7 @@ pub(super) fn stall(problem: &str) -> String {
 
 pub(super) fn retired(name: &str) -> String {
     format!(
-        "the shard {} is retired\nRemove it from the settings of all nodes, or the next rebalance fills it \
+        "the shard {} is retired\nRemove it from the settings that name it, or the next rebalance fills it \
          again. Then its voters or its database can stop.\n",
         line(name)
     )

@@ -57,6 +57,7 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
         Reply::StoreStatus(info) => voters::status(info),
         Reply::VotersChanged(info) => voters::changed(info),
         Reply::Shards(info) => shards::list(info),
+        Reply::Layout(info) => super::layout::text(info),
         Reply::RebalancePlan(info) => shards::plan(info),
         Reply::Rebalanced { retired: Some(name) } => shards::retired(name),
         Reply::Rebalanced { retired: None } => "the slots are balanced\n".to_owned(),

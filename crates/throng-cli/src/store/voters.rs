@@ -89,14 +89,11 @@ pub(super) fn progress(new_voters: &[VoterInfo]) -> String {
 pub(super) fn changed(VoterChangeInfo { voters, removed, .. }: &VoterChangeInfo) -> String {
     let list = |names: &[String]| Vec::from_iter(names.iter().map(|name| line(name))).join(", ");
     let mut text = format!(
-        "the voters are now {}\nName these voters in the settings of all nodes, for their next start.\n",
+        "the voters are now {}\nOnly nodes of Throng 0.1.3 or earlier need them in their settings.\n",
         list(voters)
     );
     if !removed.is_empty() {
-        text += &format!(
-            "Stop {}, or restart with the new settings; then remove the old data there.\n",
-            list(removed)
-        );
+        text += &format!("{} can stop, or go on without this data.\n", list(removed));
     }
     text
 }

@@ -20,7 +20,7 @@ use tokio::{
 };
 
 use super::{
-    BackupInfo, ProgressInfo, StoreRequest, StoredMessageInfo, indexes, names, pages,
+    BackupInfo, ProgressInfo, StoreRequest, StoredMessageInfo, indexes, layout, names, pages,
     processes::{self, message_info},
     projections, shards, status, voters,
 };
@@ -156,6 +156,7 @@ impl Work {
             }
             StoreRequest::RebalanceProgress => shards::progress(&self.store).await?,
             StoreRequest::CancelRebalance => shards::cancel(&self.store, &self.replies).await?,
+            StoreRequest::Layout(request) => layout::answer(&self.store, request, &self.replies).await?,
             StoreRequest::Projections => projections::list(&self.store).await?,
             StoreRequest::Resume { name } => projections::resume(&self.store, name).await?,
             StoreRequest::Skip { name, position } => projections::skip(&self.store, name, position).await?,

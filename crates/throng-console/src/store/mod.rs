@@ -11,6 +11,9 @@ mod indexes;
 #[cfg(feature = "durable")]
 mod keys;
 #[cfg(feature = "durable")]
+mod layout;
+mod layout_protocol;
+#[cfg(feature = "durable")]
 mod names;
 mod node_choice;
 #[cfg(feature = "durable")]
@@ -43,6 +46,7 @@ pub(crate) use self::answer::WorkResult;
 pub(crate) use self::choice::choose;
 pub use self::{
     data_protocol::{CountInfo, IndexInfo, PageInfo, QueryFilter, RowInfo},
+    layout_protocol::{LayoutReply, LayoutRequest, LayoutTarget},
     node_choice::{node_of_jobs, node_of_store},
     protocol::{
         BackupInfo, BackupStatusInfo, DurableProcessInfo, DurableStateInfo, ProgressInfo, ProjectionInfo,

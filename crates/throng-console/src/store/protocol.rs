@@ -207,6 +207,9 @@ pub enum StoreRequest {
     /// [`Rebalancing`](crate::Reply::Rebalancing) meanwhile, and then with
     /// [`RebalanceCancelled`](crate::Reply::RebalanceCancelled).
     CancelRebalance,
+    /// Grows or shrinks the store.
+    #[doc(hidden)]
+    Layout(super::LayoutRequest),
     /// Shows or changes its jobs.
     #[cfg(feature = "jobs")]
     Jobs(crate::JobsRequest),

@@ -131,7 +131,7 @@ fn shard_info(status: ShardStatus) -> ShardInfo {
     }
 }
 
-fn rebalance_info(progress: RebalanceProgress) -> RebalanceInfo {
+pub(super) fn rebalance_info(progress: RebalanceProgress) -> RebalanceInfo {
     RebalanceInfo {
         slots_moved: progress.slots_moved,
         slots_total: progress.slots_total,

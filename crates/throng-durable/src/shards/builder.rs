@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use super::{HOME, Shard, Sharding, State, relay::Relays, router::Router, status::SHARDS};
 use crate::store::{Store, StoreError};
 
-const SHARDS_MAX: usize = 64;
+pub(super) const SHARDS_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 64;
 const OPEN_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -32,6 +32,7 @@ impl Store {
     /// The keys of [sharded](crate::Durable::sharded) `Durable`s spread over the shards at the next
     /// [rebalance](Sharding::rebalance). All other data stays at the home. Name the same shards on each node.
     /// Only the result belongs in the supervision tree: it starts and closes its shards.
+    /// A replicated home also opens the shards that `throng store grow` has created.
     ///
     /// ```
     /// use throng::{prelude::*, store::Store};
@@ -91,11 +92,11 @@ impl ShardedStoreBuilder {
         self.check().map_err(StoreError::invalid)?;
         let ShardedStoreBuilder { home, shards } = self;
         let mut shards =
-            BTreeMap::from_iter(shards.into_iter().map(|(name, shard)| (Arc::from(name), shard)));
-        shards.insert(HOME.into(), Shard::default());
+            BTreeMap::from_iter(shards.into_iter().map(|(name, shard)| (Arc::from(name), Arc::new(shard))));
+        shards.insert(HOME.into(), Arc::default());
         let state = Arc::new(State {
             location: home.location().to_owned(),
-            shards,
+            shards: Arc::new(shards).into(),
             view: Default::default(),
             moved_revisions: Default::default(),
             relays: Relays::new(home.node()),
@@ -108,7 +109,7 @@ impl ShardedStoreBuilder {
             ));
         }
         home.backend().accept_shards(true);
-        for store in state.shards.values().filter_map(|shard| shard.store.get()) {
+        for store in state.shards.load().values().filter_map(|shard| shard.store.get()) {
             accept_as_shard(store);
         }
         SHARDS.register(&state);
@@ -151,7 +152,7 @@ impl fmt::Debug for ShardedStoreBuilder {
 impl Sharding {
     /// Calls the opener of a shard until it has a store.
     pub(super) async fn open_shard(&self, name: Arc<str>) {
-        let shard = &self.state.shards[&name];
+        let Ok(shard) = self.state.shard(&name) else { return };
         let Some(opener) = shard.opener.as_ref() else { return };
         if shard.store.get().is_some() {
             return;
@@ -192,7 +193,7 @@ async fn open_and_start(opener: &Opener) -> Result<Store, String> {
     Ok(store)
 }
 
-fn accept_as_shard(store: &Store) {
+pub(super) fn accept_as_shard(store: &Store) {
     store.mark_as_shard();
     store.backend().accept_shards(false);
 }

@@ -39,7 +39,7 @@ impl Sharding {
         policy: CommitPolicy,
     ) -> Result<Vec<Revision>, StoreError> {
         self.commit_through(shard, original, policy, |shard, transaction| async move {
-            let store = if *shard == *HOME { &self.home } else { self.state.store_of(&shard)? };
+            let store = if *shard == *HOME { &self.home } else { &self.state.store_of(&shard)? };
             let named = |error| self.name_error(&shard, error);
             store.check_disk_space(|| (policy.adds_data)(original)).map_err(named)?;
             let bytes = transaction.bytes();

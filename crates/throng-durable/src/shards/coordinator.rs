@@ -21,7 +21,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{HOME, Sharding, claim::CoordinatorClaim, format::Plan, mover::Mover};
+use super::{HOME, Sharding, claim::CoordinatorClaim, format::Plan, layout::Layout, mover::Mover};
 use crate::store::{Hints, KeyRange, StoreError};
 
 pub(super) const PLAN_HINT: &str = "throng.moves";
@@ -44,7 +44,7 @@ impl Sharding {
     /// Allows the background work again, and starts it if the store has further shards.
     pub(super) fn resume_upkeep(&self) {
         self.state.upkeep.is_stopped.send_replace(false);
-        if self.state.shards.len() > 1 || self.view().has_members() {
+        if self.has_further_shards() {
             self.start_upkeep();
         }
     }
@@ -70,21 +70,35 @@ impl Sharding {
         self.state.upkeep.is_stopped.closed().await;
     }
 
+    fn has_further_shards(&self) -> bool {
+        !self.state.is_only_home() || self.view().has_members()
+    }
+
     async fn run_upkeep(&self, is_stopped: &mut watch::Receiver<bool>) {
         let mut claim = CoordinatorClaim::new(self);
-        let openers = Vec::from_iter(self.state.shards.keys().map(|name| self.open_shard(name.clone())));
+        let openers = Vec::from_iter(self.state.names().into_iter().map(|name| self.open_shard(name)));
+        let layout = async {
+            if let Some(layout) = Layout::of_sharding(self) {
+                Box::pin(layout.run()).await;
+            }
+        };
+        let work = async {
+            tokio::join!(join_all(openers), self.follow_records(), self.compete(&mut claim), layout)
+        };
         tokio::select! {
             biased;
             _ = is_stopped.wait_for(|is_stopped| *is_stopped) => {}
-            _ = async { tokio::join!(join_all(openers), self.follow_records(), self.compete(&mut claim)) } => {}
+            _ = work => {}
         }
         claim.release().await;
     }
 
     async fn follow_records(&self) {
         loop {
-            // The home's back end reports its outages.
-            drop(self.current(HOME).await);
+            if self.has_further_shards() {
+                // The home's back end reports its outages.
+                drop(self.current(HOME).await);
+            }
             let outages = self.outages();
             for name in self.names() {
                 // During an outage, all nodes have to agree soon on the keys that it concerns.
@@ -151,7 +165,19 @@ impl Sharding {
                 sleep(INTERVAL).await;
             }
         };
-        join_all(self.state.shards.keys().cloned().map(sweep)).await;
+        loop {
+            let shards = self.state.names();
+            let have_changed = async {
+                while self.state.names() == shards {
+                    sleep(INTERVAL).await;
+                }
+            };
+            tokio::select! {
+                biased;
+                _ = join_all(shards.clone().into_iter().map(sweep)) => {}
+                () = have_changed => {}
+            }
+        }
     }
 
     async fn clean_after_cancelled(&self) {

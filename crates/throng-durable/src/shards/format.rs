@@ -6,6 +6,7 @@
 //! | `throng.slots` | each shard | `map` | [`ShardRecord`] |
 //! | `throng.moves` | the home | `plan` | [`Plan`] |
 //! | `throng.moves` | the home | `coordinator` | the name of a node |
+//! | `throng.moves` | the home | `layout` | see `layout/format` |
 //! | `throng.moves` | the target of a move | `cursor` | [`ScanCursor`] |
 //! | `throng.moves` | a shard that cleans | `cleaned` | [`ScanCursor`] |
 //! | `throng.notes` | the source of a move | `slot hash` | the number of a space, and a key that was written |

@@ -24,7 +24,7 @@ type Senders = BTreeMap<Arc<str>, mpsc::Sender<Option<SnapshotPage>>>;
 
 impl Sharding {
     pub(super) async fn import(&self, mut snapshot: Box<dyn Snapshot>) -> Result<(), StoreError> {
-        if self.state.shards.len() == 1 {
+        if self.state.is_only_home() {
             return self.home.import(snapshot).await;
         }
         let first = snapshot.next_page().await?;
@@ -62,7 +62,7 @@ impl Sharding {
                 Member { id: self.store_of(&known.shard)?.id(), was_used: true },
             );
         }
-        let shards = Vec::from_iter(self.state.shards.keys().cloned());
+        let shards = self.state.names();
         for shard in &shards {
             self.lock_out_others(shard).await?;
         }

@@ -133,7 +133,7 @@ impl Journals {
             self.spares_due = Instant::now() + SPARE_INTERVAL;
             let is_available =
                 |shard: &&Arc<str>| sharding.shard(shard).is_some_and(|store| store.outage().is_none());
-            shards.extend(sharding.state.shards.keys().filter(is_available).cloned());
+            shards.extend(sharding.state.names().iter().filter(is_available).cloned());
         }
         shards.sort();
         shards.dedup();

@@ -26,6 +26,7 @@ mod format;
 mod hooks;
 mod import;
 pub(crate) mod journals;
+pub(crate) mod layout;
 #[cfg(test)]
 mod model;
 pub(crate) mod moment;
@@ -51,12 +52,13 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use self::{
-    builder::Opener, commit::MovedRevisions, coordinator::Upkeep, records::RunningRefresh, relay::Relays,
-    status::RateSample, view::View,
+    builder::Opener, commit::MovedRevisions, coordinator::Upkeep, layout::Layout, records::RunningRefresh,
+    relay::Relays, status::RateSample, view::View,
 };
 pub use self::{
     builder::{ShardedStoreBuilder, check_shard_name},
@@ -88,8 +90,8 @@ pub struct Sharding {
 /// What a node knows of a sharded store. The home owns it, so a handle of the home here would be a cycle.
 struct State {
     location: String,
-    /// The home, and the shards in this node's settings.
-    shards: BTreeMap<Arc<str>, Shard>,
+    /// The home, and the shards in this node's settings and in the layout.
+    shards: ArcSwap<BTreeMap<Arc<str>, Arc<Shard>>>,
     view: ArcSwap<View>,
     moved_revisions: MovedRevisions,
     relays: Relays,
@@ -149,7 +151,7 @@ impl Sharding {
     }
 
     fn store_of(&self, name: &str) -> Result<Store, StoreError> {
-        if name == HOME { Ok(self.home.clone()) } else { self.state.store_of(name).cloned() }
+        if name == HOME { Ok(self.home.clone()) } else { self.state.store_of(name) }
     }
 
     /// Returns why this node cannot use a shard now, and updates the shard's `outage_since`.
@@ -158,7 +160,7 @@ impl Sharding {
             HOME => self.home.outage().map(|error| self.name_error(HOME, error)),
             _ => self.state.outage_of(name),
         };
-        if let Some(shard) = self.state.shards.get(name) {
+        if let Ok(shard) = self.state.shard(name) {
             let mut since = shard.outage_since.lock();
             *since = outage.as_ref().map(|_| since.unwrap_or_else(Instant::now));
         }
@@ -170,34 +172,72 @@ impl Sharding {
     where
         F: Future<Output = Result<T, StoreError>>,
     {
+        self.until_open(name).await;
         operation(self.store_of(name)?).await.map_err(|error| self.name_error(name, error))
+    }
+
+    async fn until_open(&self, name: &str) {
+        if !self.state.shards.load().contains_key(name) {
+            self.wait_for_layout(name).await;
+        }
+    }
+
+    /// The box breaks a recursion: the layout is read from the home.
+    fn wait_for_layout<'a>(&'a self, name: &'a str) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if let Some(layout) = Layout::of_sharding(self) {
+                layout.until_open(name).await;
+            }
+        })
     }
 
     /// Adds a shard's name to its error. A home without further shards has the errors of a plain store.
     fn name_error(&self, name: &str, error: StoreError) -> StoreError {
-        if name == HOME && self.state.shards.len() == 1 { error } else { with_shard_name(name, error) }
+        if name == HOME && self.state.is_only_home() { error } else { with_shard_name(name, error) }
     }
 }
 
 impl State {
-    fn shard(&self, name: &str) -> Result<&Shard, StoreError> {
-        self.shards.get(name).ok_or_else(|| {
+    /// Only the follower of the layout adds and removes shards.
+    fn add(&self, name: &str, store: Store) {
+        let mut shards = BTreeMap::clone(&self.shards.load());
+        shards.insert(name.into(), Arc::new(Shard { store: store.into(), ..Shard::default() }));
+        self.shards.store(Arc::new(shards));
+    }
+
+    fn remove(&self, name: &str) {
+        let mut shards = BTreeMap::clone(&self.shards.load());
+        shards.remove(name);
+        self.shards.store(Arc::new(shards));
+    }
+
+    fn names(&self) -> Vec<Arc<str>> {
+        self.shards.load().keys().cloned().collect()
+    }
+
+    fn is_only_home(&self) -> bool {
+        self.shards.load().len() == 1
+    }
+
+    fn shard(&self, name: &str) -> Result<Arc<Shard>, StoreError> {
+        self.shards.load().get(name).cloned().ok_or_else(|| {
             StoreError::unavailable(format_args!(
-                "shard {name:?} is missing from this node's settings; add it, and restart the node"
+                "shard {name:?} is missing from this node's settings; add it, and restart the node, \
+                 unless `throng store grow` has created it: a running node opens such a shard by itself"
             ))
         })
     }
 
-    fn store_of(&self, name: &str) -> Result<&Store, StoreError> {
+    fn store_of(&self, name: &str) -> Result<Store, StoreError> {
         let shard = self.shard(name)?;
         let is_opening = || StoreError::unavailable(format_args!("shard {name:?} is still being opened"));
-        shard.store.get().ok_or_else(|| shard.refusal.lock().clone().unwrap_or_else(is_opening))
+        shard.store.get().cloned().ok_or_else(|| shard.refusal.lock().clone().unwrap_or_else(is_opening))
     }
 
     fn outage_of(&self, name: &str) -> Option<StoreError> {
-        match self.store_of(name).map(Store::outage) {
+        match self.store_of(name).map(|store| store.outage()) {
             Ok(Some(outage)) => Some(with_shard_name(name, outage)),
-            Ok(None) => self.shards[name].refusal.lock().clone(),
+            Ok(None) => self.shard(name).ok()?.refusal.lock().clone(),
             Err(error) => Some(error),
         }
     }

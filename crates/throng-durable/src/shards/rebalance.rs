@@ -10,6 +10,7 @@ use super::{
     coordinator::PLAN_HINT,
     format::{MOVES, Member, Move, PLAN_KEY, Plan, ShardRecord},
     hooks::users_of,
+    layout::Layout,
     records::RETRY_TIME_MAX,
     view::KnownRecord,
 };
@@ -164,6 +165,7 @@ impl Sharding {
     }
 
     /// Asks the running rebalance to end. The slots that have arrived stay, and the other copies are removed.
+    /// It also ends a running `throng store grow` or `decommission`.
     ///
     /// # Errors
     ///
@@ -173,6 +175,9 @@ impl Sharding {
     ///
     /// After a dropped future, the rebalance may have been cancelled.
     pub async fn cancel(&self) -> Result<(), StoreError> {
+        if let Some(layout) = Layout::of_sharding(self) {
+            layout.cancel().await?;
+        }
         while let Some((plan, revision)) = self.read_plan().await? {
             // Otherwise a mistyped rate would delay the undoing, and with it each further rebalance.
             let bytes_per_second_max = plan.bytes_per_second_max.max(BYTES_PER_SECOND);
@@ -201,12 +206,18 @@ impl Sharding {
         &self,
         home: &ShardRecord,
     ) -> Result<Vec<Arc<KnownRecord>>, StoreError> {
-        let mut ids = BTreeMap::from_iter(home.members.iter().map(|(name, member)| (member.id, &**name)));
-        ids.insert(self.home.id(), HOME);
+        let mut ids =
+            BTreeMap::from_iter(home.members.iter().map(|(name, member)| (member.id, name.clone())));
+        ids.insert(self.home.id(), HOME.into());
         let began = Instant::now();
         let mut joining = Vec::new();
-        for (name, shard) in &self.state.shards {
+        for (name, shard) in &*self.state.shards.load_full() {
             if **name == *HOME || home.members.contains_key(name) {
+                continue;
+            }
+            if let Some(layout) = Layout::of_sharding(self)
+                && !layout.may_join(name).await?
+            {
                 continue;
             }
             while shard.store.get().is_none()
@@ -217,7 +228,7 @@ impl Sharding {
             }
             let known = self.read_record(name).await?;
             let store = self.store_of(name)?;
-            if let Some(other) = ids.insert(store.id(), name) {
+            if let Some(other) = ids.insert(store.id(), name.clone()) {
                 let cause = format!("it is the same store as shard {other:?}; correct the settings");
                 return Err(self.name_error(name, StoreError::invalid(cause)));
             }

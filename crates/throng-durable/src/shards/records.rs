@@ -116,7 +116,8 @@ impl Sharding {
     /// Starts a [`refresh`](Self::refresh), unless one runs. It runs in a process, because many callers wait
     /// for it, and any of them may stop polling.
     pub(super) fn start_refresh(&self, shard: &Arc<str>) -> Result<RunningRefresh, StoreError> {
-        let mut running = self.state.shard(shard)?.refresh.lock();
+        let entry = self.state.shard(shard)?;
+        let mut running = entry.refresh.lock();
         if let Some(refresh) = running.clone().filter(|refresh| !refresh.is_closed()) {
             return Ok(refresh);
         }
@@ -139,6 +140,7 @@ impl Sharding {
         if has_changed() {
             return Ok(());
         }
+        self.until_open(shard).await;
         let result = self.start_refresh(shard)?.last().await;
         if !has_changed() {
             result?;

@@ -4,7 +4,7 @@ use std::{any::Any, sync::Arc};
 
 use futures_util::future::join_all;
 
-use super::{HOME, Sharding, State, scan::RangeRead, slot_map::AT_HOME, slot_of};
+use super::{HOME, Sharding, State, layout::Layout, scan::RangeRead, slot_map::AT_HOME, slot_of};
 use crate::{
     format::{SLOT_SPACES, SlotId},
     store::{
@@ -91,6 +91,7 @@ impl Router {
     fn stores(&self) -> Vec<(Arc<str>, Store)> {
         self.0
             .shards
+            .load()
             .iter()
             .filter_map(|(name, shard)| Some((name.clone(), shard.store.get()?.clone())))
             .collect()
@@ -159,18 +160,22 @@ impl Routing for Router {
             }
             sharding.home.start().await?;
             sharding.resume_upkeep();
+            if let Some(layout) = Layout::of_sharding(&sharding) {
+                layout.note_start();
+                sharding.start_upkeep();
+            }
             Ok(())
         })
     }
 
     fn close(&self, home: &Store) -> Routed<()> {
         let sharding = self.sharding(home);
-        let mut stores = self.stores();
-        stores.push((HOME.into(), sharding.home.clone()));
         Box::pin(async move {
             let sharding = &sharding;
             sharding.stop_upkeep().await;
             sharding.finish_relays().await;
+            let mut stores = Router(sharding.state.clone()).stores();
+            stores.push((HOME.into(), sharding.home.clone()));
             let closes = stores.into_iter().map(|(name, store)| async move {
                 store.close().await.map_err(|error| sharding.name_error(&name, error))
             });

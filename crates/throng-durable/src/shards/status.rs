@@ -104,7 +104,8 @@ impl Sharding {
         self.current(HOME).await?;
         let durables = self.sharded_names().await?;
         let joined = self.names();
-        let others = self.state.shards.keys().filter(|name| !joined.contains(name));
+        let open = self.state.names();
+        let others = open.iter().filter(|name| !joined.contains(name));
         let reads = Vec::from_iter(joined.iter().chain(others).map(|name| self.status_of(name)));
         let mut all = join_all(reads).await;
         let view = self.view();
@@ -196,7 +197,8 @@ impl Sharding {
     }
 
     async fn measure_rate(&self, name: &str) -> Result<Option<f64>, StoreError> {
-        let samples = &self.state.shard(name)?.rate;
+        let shard = self.state.shard(name)?;
+        let samples = &shard.rate;
         let last = *samples.lock();
         if let Some(recent) = last.filter(|last| last.time.elapsed() < RATE_TIME_MIN) {
             return Ok(recent.rate);

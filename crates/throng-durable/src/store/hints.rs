@@ -55,6 +55,11 @@ impl Store {
             self.backend().hint(name);
         }
     }
+
+    /// As [`hint`](Store::hint), only for the receivers on this node.
+    pub(crate) fn hint_locally(&self, name: &str) {
+        self.announcements().announce(name, POSITION);
+    }
 }
 
 impl Hints {

@@ -79,7 +79,7 @@ fn obstacle(
     if !unknown.is_empty() {
         let silence = silence(&unknown);
         return Some(format!(
-            "{silence} as a voter; first start each new voter, with its own name in its list of voters"
+            "{silence} as a voter; start each new node first, and upgrade it if it runs an earlier release"
         ));
     }
     (!is_majority(wanted.len() - silent.len(), wanted.len()))

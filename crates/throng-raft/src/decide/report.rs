@@ -48,7 +48,8 @@ impl View {
                 Some(format!("{name} has a new data folder, and cannot vote until it has caught up"))
             }
             (_, VoterRole::Waiting) => Some(format!(
-                "{name} is not a voter: stop it if it was removed, or add it with `throng store replace`"
+                "{name} is not a voter: add it with `throng store grow` or `throng store replace`, unless it was \
+                 just removed"
             )),
             (Stage::Running(running), _) => {
                 running.is_disk_stalled.then(|| format!("the disk of {name} is not responding"))
@@ -77,6 +78,13 @@ impl View {
     }
 
     fn why_no_leader(&self) -> String {
+        if let Some(leader) = self.rival() {
+            return format!(
+                "{} has begun a store of its own, but is a voter of the store that {leader} leads; stop it, move \
+                 its folder away, and start it with the other nodes as its seeds",
+                self.own_name
+            );
+        }
         if let Some(reason) = self.lost_majority() {
             return reason;
         }
@@ -110,18 +118,9 @@ impl View {
     }
 
     fn risk(&self, names: &Names) -> Option<String> {
-        let voters = self.voter_names();
-        let mut risks = Vec::from_iter(
+        let risks = Vec::from_iter(
             names.iter().filter_map(|name| self.problem(name).or_else(|| self.weakness(name))),
         );
-        if voters != self.settings {
-            let voters = list(&voters);
-            let settings = list(&self.settings);
-            risks.push(format!(
-                "the voters are {voters}, but the settings of {} list {settings}",
-                self.own_name
-            ));
-        }
         (!risks.is_empty()).then(|| risks.join("; "))
     }
 

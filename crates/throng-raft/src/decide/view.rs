@@ -18,6 +18,8 @@ use crate::{
 const DOWN_GRACE: Duration = Duration::from_millis(300);
 /// A voter tells the other voters its standing at least this often.
 pub(crate) const STANDING_INTERVAL: Duration = Duration::from_millis(250);
+/// A request to become a voter is forgotten if it is not repeated for this long.
+const RECRUITED_TIME: Duration = Duration::from_secs(5);
 const SILENCE_MIN: Duration = Duration::from_millis(1_500);
 const OUTAGE_WAIT_MIN: Duration = Duration::from_secs(3);
 
@@ -26,6 +28,10 @@ pub(crate) struct View {
     pub(super) own_name: String,
     /// The voters in the settings.
     pub(super) settings: Names,
+    /// Whether this node runs a voter. Otherwise it is a client.
+    is_voter: bool,
+    /// When another node last asked this node to run a voter.
+    recruited_at: Option<Instant>,
     /// After this time a standing is forgotten.
     silence_max: Duration,
     pub(super) outage_wait: Duration,
@@ -72,6 +78,8 @@ impl View {
     pub(crate) fn new(own_name: &str, settings: Names, options: &RaftOptions) -> View {
         View {
             own_name: own_name.to_owned(),
+            is_voter: settings.contains(own_name),
+            recruited_at: None,
             settings,
             silence_max: SILENCE_MIN.max(5 * options.election_timeout),
             outage_wait: OUTAGE_WAIT_MIN.max(10 * options.election_timeout),
@@ -117,17 +125,31 @@ impl View {
         }
     }
 
+    /// A client hears of the voters less often, so the times of its standings say nothing to a voter.
+    pub(crate) fn set_voter(&mut self, is_voter: bool, now: Instant) {
+        self.is_voter = is_voter;
+        self.delays.clear();
+        self.polled_at.clear();
+        for heard_at in self.heard_at.values_mut() {
+            *heard_at = now;
+        }
+    }
+
+    pub(crate) fn note_recruitment(&mut self, now: Instant) {
+        self.recruited_at = Some(now);
+    }
+
     pub(crate) fn note_poll(&mut self, name: &str, now: Instant) {
         self.polled_at.entry(name.to_owned()).or_insert(now);
     }
 
     /// Forgets the other voters that are silent or down. For a client, a silence begins with a poll.
     pub(crate) fn tick(&mut self, is_up: impl Fn(&str) -> bool, now: Instant) {
-        let is_voter = self.settings.contains(&self.own_name);
+        self.recruited_at.take_if(|at| now - *at >= RECRUITED_TIME);
         self.heard_at.retain(|name, heard_at| match is_up(name) {
             _ if *name == self.own_name => true,
             false => now - *heard_at < DOWN_GRACE,
-            true if is_voter => now - *heard_at < self.silence_max,
+            true if self.is_voter => now - *heard_at < self.silence_max,
             true => {
                 self.polled_at.get(name).is_none_or(|at| now - *at + STANDING_INTERVAL < self.silence_max)
             }
@@ -153,17 +175,36 @@ impl View {
         self.delays.iter().filter(|(_, delays)| delays.is_slow()).map(|(name, _)| name.clone()).collect()
     }
 
-    /// Why this node does not vote, if the store counts on it, but its settings make it a client (U61).
-    pub(crate) fn missing_from_settings(&self) -> Option<String> {
-        let name = &self.own_name;
-        let is_voter = self.members.as_ref()?.voters().any(|(_, voter)| voter == name);
-        (is_voter && !self.settings.contains(name)).then(|| {
-            format!(
-                "{name} is a voter of the store, but does not vote, because its settings list the voters {}; \
-                 add {name} to them, or replace it with `throng store replace`",
-                super::list(&self.settings)
-            )
-        })
+    pub(crate) fn is_voter(&self) -> bool {
+        self.is_voter
+    }
+
+    /// Whether the store counts on this node's name, or is about to.
+    pub(crate) fn needs_voter(&self) -> bool {
+        let mut members = self.members.iter().flat_map(|members| members.nodes.values());
+        self.recruited_at.is_some() || members.any(|name| *name == self.own_name)
+    }
+
+    /// Whether this node votes in a store whose voters are not those of its settings.
+    pub(crate) fn has_outdated_settings(&self) -> bool {
+        let voters = || self.members.iter().flat_map(Members::voters).map(|(_, name)| name);
+        self.leader.is_some()
+            && voters().any(|name| *name == self.own_name)
+            && voters().any(|name| !self.settings.contains(name))
+    }
+
+    /// The leader of another store that counts on this node, if this node is the only voter of its own.
+    ///
+    /// A first node that loses its folder, and finds no other node in time, begins such an empty store.
+    pub(super) fn rival(&self) -> Option<&String> {
+        let own = self.standings.get(&self.own_name)?;
+        own.running().filter(|running| running.members.nodes.len() == 1)?;
+        let counts_on_it = |running: &Running| {
+            running.leads && running.members.voters().any(|(_, name)| *name == self.own_name)
+        };
+        let is_rival =
+            |other: &Standing| other.store() != own.store() && other.running().is_some_and(counts_on_it);
+        self.standings.iter().find(|(_, other)| is_rival(other)).map(|(name, _)| name)
     }
 
     /// The store that this node must not leave for another.
@@ -227,13 +268,15 @@ impl View {
         let Some(members) = self.members.as_ref().filter(|_| self.route(true) != Route::Fail) else {
             return false;
         };
-        let is_member = members.nodes.values().any(|name| *name == self.own_name);
+        // A node that is being added or removed keeps serving as a client.
+        let has_own_name = |id| members.nodes.get(id) == Some(&self.own_name);
+        let is_member = members.configs.iter().all(|voters| voters.iter().any(has_own_name));
         match self.standings.get(&self.own_name) {
             // During a change, a commit also needs a majority of the old voters.
             Some(own) if is_member => {
                 self.has_caught_up && members.configs.iter().all(|voters| voters.contains(&own.id))
             }
-            _ if self.missing_from_settings().is_some() => false,
+            None if is_member => false,
             _ => self.pinned.is_some() && (self.outage_since.is_none() || self.leader.is_none()),
         }
     }
@@ -252,6 +295,7 @@ impl View {
             let (term, id) = running.vote;
             Some(Leader { name: name.clone(), id, store: standing.store()?, term, is_open: running.is_open })
         });
+        let leader = leader.filter(|_| self.rival().is_none());
         let fallback = || {
             self.running().max_by_key(|(_, _, running)| running.applied).filter(|_| self.members.is_none())
         };

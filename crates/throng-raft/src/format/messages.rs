@@ -4,7 +4,7 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 use throng_durable::{
-    __private::{JournalSpace, LogPosition},
+    __private::{JournalSpace, LogPosition, NodeReport},
     StoreId,
 };
 
@@ -40,6 +40,8 @@ pub(crate) enum Message {
     /// Asks whether the receiver can go on if the store requires shards. If not, the reply is `Invalid`,
     /// which is also the reply of release 0.1.2.
     AskShards,
+    /// Asks any node whether it follows the layout. Release 0.1.3 answers [`Reply::Invalid`].
+    AskNode,
 }
 
 /// A client's question for the standing of a voter, and the answers.
@@ -49,6 +51,8 @@ pub(crate) enum Poll {
     Ask(Option<u64>),
     Same(Progress),
     Changed(Box<Standing>),
+    /// Asks a client to run a voter, which the leader can then add.
+    Recruit,
 }
 
 /// A request of one voter to another.
@@ -116,6 +120,8 @@ pub(crate) enum Operation {
     BeginExportSince(Option<LogPosition>),
     /// The keys that were written since a position. Release 0.1.3 refuses it as invalid.
     ReadJournal(Option<LogPosition>),
+    /// Gives [`Reply::Done`] if no voter or learner has this name, and otherwise [`Reply::Pending`].
+    ConfirmRemoval(String),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,6 +163,7 @@ pub(crate) enum Reply {
         position: LogPosition,
         has_more: bool,
     },
+    Node(NodeReport),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::{io, path::PathBuf, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use throng_store::{
-    __private::{DiskSpace, Folder, VOTER_LOG_NAME},
+    __private::{DiskSpace, Folder, VOTER_LOG_NAME, checksums_name},
     OpenStoreError,
 };
 
@@ -16,11 +16,13 @@ use super::{
     seed::IMPORTED_FILE_NAME,
     snapshot::INCOMING_FILE_NAME,
 };
-use crate::{OpenRaftError, RaftOptions, types::VoterId};
+use crate::{OpenRaftError, RaftOptions, format::Founding, types::VoterId};
 
 const LOG_CACHE_BYTES: usize = 4 << 20;
 /// The subfolder for files that are damaged, or differ from those of the other voters.
 const SET_ASIDE_FOLDER: &str = "set-aside";
+/// Its existence says that the voters in the settings are outdated, so this node must create no store.
+const VOTERS_CHANGED_NAME: &str = "voters-changed";
 
 /// The open files of a voter. Cloning gives another handle. Its methods block, except the async ones and
 /// those for sizes and times.
@@ -75,6 +77,41 @@ impl Files {
 
     pub(crate) fn exist(folder: &Folder) -> bool {
         folder.has(VOTER_LOG_NAME) || folder.has(replica::FILE_NAME)
+    }
+
+    pub(crate) fn have_voters_changed(folder: &Folder) -> bool {
+        folder.has(VOTERS_CHANGED_NAME)
+    }
+
+    pub(crate) fn mark_voters_changed(folder: &Folder) -> Result<(), OpenRaftError> {
+        if !Files::have_voters_changed(folder) {
+            folder.create(VOTERS_CHANGED_NAME, |_| Ok(()))?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the closed files of the voter with this name, unless they belong to another store.
+    ///
+    /// The log is first: after a crash in between, the folder counts as damaged, and does not vote.
+    pub(crate) fn delete(
+        folder: &Folder,
+        name: &str,
+        is_own_store: impl FnOnce(&Founding) -> bool,
+    ) -> Result<(), OpenRaftError> {
+        if !Files::exist(folder) {
+            return Ok(());
+        }
+        let identity = Files::open(folder).inspect(Files::release)?.log.identity();
+        if identity.name != name || !identity.founding.as_ref().is_none_or(is_own_store) {
+            let reason = "it belongs to another node or another store; move it away";
+            return Err(OpenRaftError::UnusedData { path: folder.path().to_owned(), reason });
+        }
+        Files::mark_voters_changed(folder)?;
+        for file in [VOTER_LOG_NAME, replica::FILE_NAME, INCOMING_FILE_NAME, IMPORTED_FILE_NAME] {
+            folder.remove(file)?;
+            folder.remove(&checksums_name(file))?;
+        }
+        Ok(())
     }
 
     pub(crate) fn has_seed(&self) -> bool {

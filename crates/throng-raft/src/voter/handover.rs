@@ -34,7 +34,13 @@ impl Voter {
     /// Asks the healthy voter with the longest log to take over, if this voter leads. Returns whether it has
     /// asked.
     pub(super) async fn transfer_leadership(&self) -> bool {
-        let healthy = self.healthy_others();
+        self.transfer_leadership_among(|_| true).await
+    }
+
+    pub(super) async fn transfer_leadership_among(&self, may_lead: impl Fn(&str) -> bool) -> bool {
+        let mut healthy = self.healthy_others();
+        let answering = self.answering();
+        healthy.retain(|healthy| answering.iter().any(|(name, id)| id == healthy && may_lead(name)));
         let successor =
             self.with_metrics(|metrics| healthy.into_iter().max_by_key(|id| confirmed(metrics, *id)));
         match successor.filter(|_| self.leads()) {

@@ -37,7 +37,7 @@ type Stop<'a> = Pin<&'a mut (dyn FusedFuture<Output = ()> + Send)>;
 /// Ends the processes of a scope, also if openraft did not start.
 struct EndScope(Scope);
 
-pub(crate) async fn open_files(member: &Member, must_verify: bool) -> Result<Files, OpenRaftError> {
+pub(super) async fn open_files(member: &Member, must_verify: bool) -> Result<Files, OpenRaftError> {
     let folder = member.folder.clone();
     let name = member.name().to_owned();
     let options = member.options.clone().with(|options| options.verify_at_start |= must_verify);
@@ -47,7 +47,7 @@ pub(crate) async fn open_files(member: &Member, must_verify: bool) -> Result<Fil
 }
 
 /// Runs the voter until `stop` has ended, and closes its files.
-pub(crate) async fn run(
+pub(super) async fn run(
     member: &Arc<Member>,
     mut opened: Result<Files, OpenRaftError>,
     stop: impl Future<Output = ()> + Send,

@@ -31,11 +31,19 @@ pub(super) struct WantedVoters {
 
 impl Voter {
     pub(super) async fn change_membership(&self) -> Infallible {
+        let mut has_offered_lead = false;
         loop {
             *self.wanted.mark.lock() = self.replica.progress().count();
             sleep(INTERVAL).await;
+            let wanted = self.wanted_names();
+            // A leader that removes itself would cause an election.
+            let successors = wanted.as_ref().filter(|names| !names.contains(self.member.name()));
+            if let Some(names) = successors.filter(|_| !has_offered_lead) {
+                self.transfer_leadership_among(|name| names.contains(name)).await;
+            }
+            has_offered_lead = successors.is_some();
             if self.leads()
-                && let (Plan::Change(change), members, id) = self.plan(self.wanted_names().as_ref())
+                && let (Plan::Change(change), members, id) = self.plan(wanted.as_ref())
             {
                 self.carry_out(change, &members, id).await;
             }
@@ -57,6 +65,15 @@ impl Voter {
             Plan::Blocked(reason) => Ok(Reply::Blocked(reason)),
             Plan::Change(_) | Plan::Wait => Ok(Reply::Pending),
         }
+    }
+
+    /// Whether neither the committed nor the latest membership has this name.
+    pub(super) fn has_removed(&self, name: &str) -> bool {
+        self.with_metrics(|metrics| {
+            let mut members =
+                metrics.membership_config.nodes().chain(metrics.committed_membership_config.nodes());
+            members.all(|(_, member)| member != name)
+        })
     }
 
     /// The ids of the nodes that run in this store, by name.

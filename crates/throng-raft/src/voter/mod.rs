@@ -7,6 +7,7 @@ mod handover;
 mod lifecycle;
 mod membership;
 mod network;
+mod participation;
 mod protection;
 mod reads;
 mod repair;
@@ -27,7 +28,7 @@ use self::{
     exports::Exports, membership::WantedVoters, network::Network, reads::WaitingReads, snapshots::Incoming,
 };
 pub(crate) use self::{
-    lifecycle::{open_files, run},
+    participation::{Opened, open_folder, run},
     protection::Protections,
 };
 use crate::{

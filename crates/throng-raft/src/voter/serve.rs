@@ -43,7 +43,10 @@ impl Voter {
                 Message::Operation { request, knows_shards, .. } => {
                     self.serve_client(request, knows_shards).await
                 }
-                Message::Standing(_) | Message::Announcement { .. } | Message::AskShards => return,
+                Message::Standing(_)
+                | Message::Announcement { .. }
+                | Message::AskShards
+                | Message::AskNode => return,
             };
             respond(responder, &served.unwrap_or_else(Reply::Unavailable));
         });
@@ -133,6 +136,10 @@ impl Voter {
             Operation::IsShard => {
                 self.confirm_leadership().await?;
                 Ok(Reply::IsShard(self.replica.progress().requires_shards))
+            }
+            Operation::ConfirmRemoval(name) => {
+                self.confirm_leadership().await?;
+                Ok(if self.has_removed(&name) { Reply::Done } else { Reply::Pending })
             }
             Operation::SetVoters(names) => {
                 self.confirm_leadership().await?;

@@ -8,7 +8,7 @@
 //! | `header 1` | 0 | redb's header of the store's file |
 //! | `chunks 1` | a number `n` | the CRC-32 of the blocks from `1000 n` on, each in four big-endian bytes, or 0 |
 
-use std::error::Error;
+use std::{error::Error, path::Path};
 
 use parking_lot::Mutex;
 use redb::{ReadableTable, TableDefinition};
@@ -64,6 +64,11 @@ pub fn keep_checksums(folder: &Folder, file: &StoreFile, connection: &Connection
     }
 }
 
+/// The name of the file with the checksums of a store file.
+pub fn checksums_name(file: impl AsRef<Path>) -> String {
+    format!("{}-checksums.redb", file.as_ref().file_stem().unwrap_or_default().display())
+}
+
 pub(super) fn remove_checksums(folder: &Folder, file: &StoreFile) {
     ChecksumFile::new(folder, file, State::Discarded).discard();
 }
@@ -90,8 +95,7 @@ fn connect_with_saved(
 
 impl ChecksumFile {
     fn new(folder: &Folder, of: &StoreFile, state: State) -> ChecksumFile {
-        let name = format!("{}-checksums.redb", of.path().file_stem().unwrap_or_default().display());
-        ChecksumFile { folder: folder.clone(), name, state }
+        ChecksumFile { folder: folder.clone(), name: checksums_name(of.path()), state }
     }
 
     fn try_save(&mut self, header: &[u8], checksums: &Mutex<BlockChecksums>) -> Result<(), Box<dyn Error>> {

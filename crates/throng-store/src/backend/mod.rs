@@ -65,7 +65,7 @@ use self::{file_options::FileOptions, redb_backend::RedbBackend};
 /// The files and tables of a store, for throng-raft. They may change in any release.
 pub mod __private {
     pub use super::{
-        checksum_file::{connect_checked, keep_checksums},
+        checksum_file::{checksums_name, connect_checked, keep_checksums},
         disk_space::DiskSpace,
         file::{Connection, StoreFile},
         folder::Folder,

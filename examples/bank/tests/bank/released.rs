@@ -11,7 +11,7 @@ use std::{
 
 use futures_util::future::join_all;
 use rustix::process::Signal;
-use throng_test_support::{Postgres, Rng, released_program, released_version, soon};
+use throng_test_support::{Postgres, Rng, released_program, released_version, soon, until};
 use tokio::{process::Command, sync::watch, time::sleep};
 
 use crate::{
@@ -101,6 +101,34 @@ async fn a_backup_is_restored_whole_into_each_kind_of_store() {
         bank.start_nodes(&current(), 0..nodes).await;
         clients.audit_and_repeat(&bank).await;
     }
+}
+
+#[tokio::test]
+#[ignore = "needs the released programs"]
+async fn z16_a_sharded_bank_is_upgraded_in_turn_and_then_grows_by_one_command() {
+    let bank = Bank::new(9, None);
+    let clients = Clients::default();
+    bank.start_nodes(&released(), 0..6).await;
+    let change = async {
+        clients.more_payments().await;
+        bank.store_command("rebalance").await;
+        for node in 0..6 {
+            let refusal = bank.throng("grow").await;
+            assert!(String::from_utf8_lossy(&refusal.stderr).contains("an earlier release"), "{refusal:?}");
+            until("a node can stop", async || bank.throng("status --check").await.status.success()).await;
+            bank.end_node(node, Signal::TERM).await;
+            bank.start_nodes(&current(), node..node + 1).await;
+        }
+        bank.start_nodes(&current(), 6..9).await;
+        assert!(bank.store_command("grow").await.contains("the store has grown"));
+        assert!(bank.store_command("shards").await.contains("341 on s2-"));
+        bank.store_command("decommission bank-4 bank-5 bank-6").await;
+        assert!(!bank.store_command("shards").await.contains("on two"));
+        clients.more_payments().await;
+    };
+    clients.pay_during(&bank, change).await;
+    clients.audit_and_repeat(&bank).await;
+    println!("{} acknowledged, none lost or doubled", clients.ledger.borrow().len());
 }
 
 /// The nodes are killed, so the next program also has to recover their files.

@@ -4,6 +4,7 @@
 #[cfg(target_os = "linux")]
 mod backends;
 mod events;
+mod growth;
 #[cfg(target_os = "linux")]
 mod hosts;
 mod router;

@@ -129,7 +129,7 @@ fn one_node_needs_a_url_and_a_secret_and_becomes_three_without_a_stop() {
     let others = ["diner-2", "diner-3"].map(|name| {
         let mut command = in_production(&folder, &secret, 0);
         command.env("DINER__NODE", name).env("DINER__CLUSTER__SEEDS", format!("127.0.0.1:{port}"));
-        Program::start_merged(command.env("DINER__STORE__VOTERS", "diner-1,diner-2,diner-3"))
+        Program::start_merged(&mut command)
     });
     let addresses = others.each_ref().map(ProgramExt::wait_until_ready);
     let throng = |words: &str| {
@@ -137,7 +137,7 @@ fn one_node_needs_a_url_and_a_secret_and_becomes_three_without_a_stop() {
         throng.args(["--node", "diner-1", "store"]).args(words.split(' '));
         throng
     };
-    succeeds(&mut throng("voters diner-1 diner-2 diner-3"));
+    assert_has(&succeeds(&mut throng("grow")), &["the store has grown"]);
     eventually_blocking("three voters", || {
         assert!(serves_list(address));
         throng("status --check").output().unwrap().status.success()

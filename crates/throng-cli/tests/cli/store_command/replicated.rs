@@ -155,11 +155,8 @@ async fn u30_a_lost_voter_is_replaced_by_a_node_of_another_name() {
     nodes.wait_for_status("b", |status| warns(status, "d is not a voter")).await;
     nodes.place.expect_refusal("replace d e --socket b.sock", "\"d\" is not a voter").await;
     let told = nodes.place.answer("replace c d --socket b.sock").await;
-    assert!(
-        told.starts_with("the voters are now a, b, d\nName these voters in the settings of all nodes"),
-        "{told}"
-    );
-    assert!(warns(&nodes.wait_for_votes("b", "abd").await, "the settings of b list a, b and c"));
+    assert!(told.starts_with("the voters are now a, b, d\n"), "{told}");
+    nodes.wait_for_votes("b", "abd").await;
 
     // The majority now needs the new voter.
     nodes.lose("b").await;

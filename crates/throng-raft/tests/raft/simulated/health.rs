@@ -29,15 +29,17 @@ async fn until_well(nodes: &Nodes, name: &str) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn u61_a_voter_that_its_own_settings_do_not_list_is_not_ready_and_all_nodes_say_why() {
+async fn u61_a_voter_that_its_own_settings_do_not_list_votes_also_after_losing_its_folder() {
     let mut nodes = Nodes::three().await;
     nodes.stop("c").await;
     nodes.voters = vec!["a", "b", "d"];
-    nodes.start("c").await;
-    for name in VOTERS {
-        until_warning(&nodes, name, "c is a voter of the store, but does not vote").await;
+    for _ in 0..2 {
+        nodes.start_all(["c"]).await;
+        for name in VOTERS {
+            until_well(&nodes, name).await;
+        }
+        nodes.lose("c").await;
     }
-    assert!(!nodes.is_ready("c"));
 }
 
 #[tokio::test(start_paused = true)]

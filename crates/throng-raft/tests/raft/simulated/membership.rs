@@ -54,7 +54,6 @@ async fn u30_a_voter_of_another_name_takes_over_only_when_it_is_asked_to() {
 
     store.set_voters(["a", "b", "d"]).await.unwrap();
     nodes.until("c is gone", |nodes| nodes.role("a", "c").is_none()).await;
-    assert_names(store.replication().unwrap().warning.unwrap(), "but the settings of a list a, b and c");
     nodes.lose("b").await;
     assert_eq!(count(&nodes.store("d")).await, 10);
 }
@@ -110,5 +109,57 @@ async fn u29_a_store_moves_to_a_voter_whose_list_has_none_of_the_old_names() {
     nodes.start_all(["b"]).await;
     nodes.store("b").set_voters(["b"]).await.unwrap();
     nodes.lose("a").await;
+    assert_eq!(count(&nodes.store("b")).await, 10);
+}
+
+/// The settings of all three name only `a`.
+async fn grown_from_one() -> Nodes {
+    let mut nodes = Nodes::new(0, RaftOptions::default());
+    nodes.voters = vec!["a"];
+    nodes.start_all(VOTERS).await;
+    fill(&nodes.store("a"), "key", 10, 10).await;
+    nodes.store("c").set_voters(VOTERS).await.unwrap();
+    nodes.until("all vote", |nodes| nodes.store("a").replication().unwrap().spare_voters == 1).await;
+    nodes
+}
+
+#[tokio::test(start_paused = true)]
+async fn z12_clients_become_voters_and_stay_so_after_a_restart() {
+    let mut nodes = grown_from_one().await;
+    nodes.crash_all().await;
+    nodes.start_all(["b", "c"]).await;
+    assert_eq!(count(&nodes.store("b")).await, 10);
+}
+
+#[tokio::test(start_paused = true)]
+async fn z12_a_removed_first_voter_deletes_its_files_and_never_begins_a_store() {
+    let mut nodes = grown_from_one().await;
+    nodes.store("a").set_voters(["b"]).await.unwrap();
+    let disk = nodes.cluster.disk("a");
+    nodes
+        .until("its files are gone", |_| disk.files().keys().all(|file| file.ends_with("voters-changed")))
+        .await;
+    assert_eq!(count(&nodes.store("a")).await, 10);
+
+    nodes.crash_all().await;
+    let alone = nodes.start("a").await;
+    assert!(timeout(seconds(30), alone.wait_until_available()).await.is_err());
+    nodes.start_all(["b", "c"]).await;
+    alone.set_voters(VOTERS).await.unwrap();
+    nodes.lose("b").await;
+    assert_eq!(count(&alone).await, 10);
+}
+
+#[tokio::test(start_paused = true)]
+async fn z12_a_first_voter_that_has_begun_another_store_stops_serving_when_it_meets_the_others() {
+    let mut nodes = grown_from_one().await;
+    nodes.crash_all().await;
+    nodes.cluster.disk("a").wipe();
+    nodes.start_all(["a"]).await;
+    for name in ["b", "c"] {
+        nodes.start(name).await;
+    }
+    nodes.until("a is not ready", |nodes| !nodes.is_ready("a")).await;
+    assert_names(put(&nodes.store("a"), "k", "v").await.unwrap_err(), "a has begun a store of its own");
     assert_eq!(count(&nodes.store("b")).await, 10);
 }

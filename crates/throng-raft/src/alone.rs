@@ -1,0 +1,54 @@
+//! Opens the folder of a store's only voter without its program, for `throng store --folder` (Z17).
+
+use std::{error::Error, path::Path, time::Duration};
+
+use throng_cluster::{Cluster, ClusterOptions};
+use throng_durable::{Store, StoreId, VoterRole};
+use throng_runtime::Node;
+use throng_store::{__private::Folder, OpenStoreError};
+use tokio::time::sleep;
+
+use crate::{RaftOptions, backend::RaftBackend, role::Role, storage::Files};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Returns `None` unless the folder belongs to the only voter of its store. No other folder is certain to
+/// have all acknowledged commits.
+///
+/// # Errors
+///
+/// The folder is in use or damaged.
+///
+/// # Cancel safety
+///
+/// It changes no data.
+pub async fn open_alone(tool: &Node, path: &Path) -> Result<Option<Store>, Box<dyn Error + Send + Sync>> {
+    let folder = Folder::of_node(tool, path)?;
+    let read = folder.clone().run(move || Files::open(&folder).inspect(Files::release));
+    let log = read.await.ok_or(OpenStoreError::ShuttingDown)??.log;
+    let identity = log.identity();
+    let Some(founding) = identity.founding.filter(|_| log.last_entry().is_some() || log.purged().is_some())
+    else {
+        return Ok(None);
+    };
+    // The cluster is never started, so the voter reaches no other node. Without a secret, it would need the
+    // files by which the nodes of one machine find each other.
+    let mut cluster_options = ClusterOptions::default();
+    cluster_options.secrets.push(format!("{}{}", StoreId::random(), StoreId::random()).parse()?);
+    let cluster = Cluster::new(&Node::new(&*identity.name), cluster_options)?;
+    let options = RaftOptions::default().with(|options| options.expect_id = Some(founding.store));
+    let store = RaftBackend::open(&cluster, path, [identity.name].into(), options, Role::default()).await?;
+    while let Some(outage) = store.outage() {
+        let voters = store.replication().unwrap_or_default().voters;
+        let has_others = voters.iter().any(|voter| voter.is_voter && voter.name != store.node().name());
+        if has_others {
+            store.close().await?;
+            return Ok(None);
+        }
+        if voters.iter().any(|voter| voter.role == VoterRole::Failed) {
+            return Err(outage.into());
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(Some(Store::sharded(store).open().await?))
+}

@@ -1,0 +1,143 @@
+//! Switches a running node between client and voter (Z12).
+//!
+//! The settings only name the voters that create a store. After that, a node runs a voter if its folder has
+//! one, if the store counts on its name, or if another node is about to add it.
+
+use std::{convert::Infallible, future::pending, pin::pin, sync::Arc, time::Duration};
+
+use futures_util::future::{FusedFuture, FutureExt};
+use throng_runtime::__private::warn_limited;
+use throng_store::{
+    __private::{FILE_NAME, Folder},
+    OpenStoreError,
+};
+use tokio::time::sleep;
+
+use super::lifecycle::{self, open_files};
+use crate::{
+    OpenRaftError,
+    client::Request,
+    decide::View,
+    format::{Founding, Operation, Reply},
+    member::Member,
+    storage::{Files, Seed},
+};
+
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// The files of a voter, or the failure that it will try to repair. A client has neither.
+pub(crate) type Opened = Option<Result<Files, OpenRaftError>>;
+
+pub(crate) async fn open_folder(member: &Member) -> Result<Opened, OpenRaftError> {
+    let folder = &member.folder;
+    let is_folder = folder.check_is_folder().is_ok();
+    let have_voters_changed = is_folder && Files::have_voters_changed(folder);
+    let is_founder = member.is_in_settings() && (!have_voters_changed || folder.has(FILE_NAME));
+    if !(is_founder || is_folder && Files::exist(folder)) {
+        in_folder(member, Seed::check_is_absent).await?;
+        return Ok(None);
+    }
+    let has_others = member.voters.len() > 1 || !is_founder;
+    match open_files(member, false).await {
+        Ok(files) => Ok(Some(Ok(files))),
+        // A shard that the layout names must not keep the node from serving.
+        Err(error) if member.role.has_layout() => Ok(Some(Err(error))),
+        Err(error) if error.needs_new_files() && has_others => Ok(Some(Err(error))),
+        Err(error @ OpenRaftError::UnusedData { .. }) => Err(error),
+        Err(error) if member.is_in_settings() => Err(error),
+        // A client may be given any folder. If the store counts on this node, its voter reports the error.
+        Err(error) => {
+            tracing::info!(store = member.location, %error, "this node starts as a client");
+            Ok(None)
+        }
+    }
+}
+
+/// Runs a voter whenever the store needs one, until `stop` has ended.
+pub(crate) async fn run(member: &Arc<Member>, mut opened: Opened, stop: impl Future<Output = ()> + Send) {
+    let mut stop = pin!(stop.fuse());
+    loop {
+        if let Some(files) = opened {
+            let end = async {
+                tokio::select! {
+                    biased;
+                    () = &mut stop => {}
+                    () = until_removed(member) => {}
+                    never = mark_outdated_settings(member) => match never {},
+                }
+            };
+            lifecycle::run(member, files, end).await;
+        }
+        if stop.is_terminated() {
+            return;
+        }
+        tokio::select! {
+            biased;
+            () = &mut stop => return,
+            () = be_client(member) => {}
+        }
+        member.set_voter(true);
+        opened = Some(open_files(member, false).await);
+    }
+}
+
+/// Returns when the store needs a voter on this node.
+async fn be_client(member: &Arc<Member>) {
+    if member.is_voter() {
+        // The leader may have added the voter again since its first answer. A stopped voter cannot catch up,
+        // so after this answer no commit depends on its files.
+        let Some(founding) = confirm_removal(member).await else { return };
+        member.set_voter(false);
+        delete_files(member, founding).await;
+    }
+    member.view.until(|view| view.needs_voter().then_some(())).await;
+}
+
+async fn until_removed(member: &Arc<Member>) {
+    let is_surplus = |view: &View| view.leader().is_some() && !view.needs_voter();
+    loop {
+        member.view.until(|view| is_surplus(view).then_some(())).await;
+        // A program of an earlier release adds only the nodes whose settings have made them voters.
+        let is_waiting = member.is_in_settings() && member.has_blank_log() && !member.role.has_layout();
+        if !is_waiting && confirm_removal(member).await.is_some() {
+            return;
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+}
+
+/// Returns the founding of the store if a majority confirms that this node is no member.
+async fn confirm_removal(member: &Arc<Member>) -> Option<Founding> {
+    let request = Request::new(member, Operation::ConfirmRemoval(member.name().to_owned()), true);
+    let Ok((leader, Reply::Done)) = request.send().await else { return None };
+    member.view.borrow().standings.get(&leader.name)?.founding.clone()
+}
+
+async fn delete_files(member: &Member, founding: Founding) {
+    let name = member.name().to_owned();
+    let delete = move |folder: &Folder| Files::delete(folder, &name, |found| *found == founding);
+    match in_folder(member, delete).await {
+        Ok(()) => tracing::info!(store = member.location, "this node is no voter, and goes on as a client"),
+        Err(error) => warn_limited(&member.location, "failed to delete the files of a removed voter", &error),
+    }
+}
+
+async fn mark_outdated_settings(member: &Member) -> Infallible {
+    while member.is_in_settings() {
+        member.view.until(|view| view.has_outdated_settings().then_some(())).await;
+        // The voter reports a disk that fails.
+        if in_folder(member, Files::mark_voters_changed).await.is_ok() {
+            break;
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+    pending().await
+}
+
+async fn in_folder(
+    member: &Member,
+    operation: impl FnOnce(&Folder) -> Result<(), OpenRaftError> + Send + 'static,
+) -> Result<(), OpenRaftError> {
+    let folder = member.folder.clone();
+    member.folder.run(move || operation(&folder)).await.ok_or(OpenStoreError::ShuttingDown)?
+}
