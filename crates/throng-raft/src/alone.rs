@@ -11,6 +11,8 @@ use tokio::time::sleep;
 use crate::{RaftOptions, backend::RaftBackend, role::Role, storage::Files};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// A voter looks like a learner until openraft has published its membership.
+const LEARNER_POLLS_MAX: usize = 250;
 
 /// Returns `None` unless the folder belongs to the only voter of its store. No other folder is certain to
 /// have all acknowledged commits.
@@ -38,10 +40,12 @@ pub async fn open_alone(tool: &Node, path: &Path) -> Result<Option<Store>, Box<d
     let cluster = Cluster::new(&Node::new(&*identity.name), cluster_options)?;
     let options = RaftOptions::default().with(|options| options.expect_id = Some(founding.store));
     let store = RaftBackend::open(&cluster, path, [identity.name].into(), options, Role::default()).await?;
+    let mut learner_polls = 0;
     while let Some(outage) = store.outage() {
         let voters = store.replication().unwrap_or_default().voters;
         let has_others = voters.iter().any(|voter| voter.is_voter && voter.name != store.node().name());
-        if has_others {
+        learner_polls += usize::from(voters.iter().any(|voter| voter.role == VoterRole::Learner));
+        if has_others || learner_polls > LEARNER_POLLS_MAX {
             store.close().await?;
             return Ok(None);
         }

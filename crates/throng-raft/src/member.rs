@@ -241,7 +241,8 @@ impl Member {
             Message::AskNode => return respond(responder, &Reply::Node(self.node_report())),
             Message::Consensus { store, to, .. } | Message::Operation { store, to, .. } => (store, to),
         };
-        let voter = self.own.lock().voter.clone();
+        let has_rival = self.view.borrow().rival().is_some();
+        let voter = self.own.lock().voter.clone().filter(|_| !has_rival);
         match voter.filter(|voter| voter.store() == store && voter.id == to) {
             Some(voter) => voter.serve(message, responder),
             None => respond(

@@ -110,6 +110,7 @@ impl Monitor<'_> {
         let mut standing = member.is_voter().then(|| member.standing())?;
         let view = member.view.borrow();
         if let Stage::Running(running) = &mut standing.stage {
+            running.leads &= view.rival().is_none();
             running.is_behind = !view.has_caught_up;
             running.slow_links = view.slow_links();
         }

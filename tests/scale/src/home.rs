@@ -12,7 +12,7 @@ use crate::{Deployment, Part, servers::Nap};
 
 const JOBS: usize = 30;
 const JOB_INTERVAL: Duration = Duration::from_millis(200);
-const WATCH_PERIODS: usize = 3;
+const WATCH_PERIODS: usize = 6;
 const WATCHES: usize = 1_000;
 
 /// The work of the home's leader.
@@ -51,7 +51,7 @@ pub async fn measure(nodes: usize) -> HomeCosts {
 
     let mut watches = Vec::from_iter((0..WATCHES).map(|key| host.counters[0].watch(&key)));
     join_all(watches.iter_mut().map(|watch| watch.next())).await;
-    // Watches check their keys at long intervals.
+    // Watches check their keys once a minute.
     let mut with_watches = Vec::new();
     for _ in 0..WATCH_PERIODS {
         with_watches.push(load_during(&mut deployment, async {}).await);

@@ -450,7 +450,10 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             name: "scale",
             about: "the tables of `bench scale` for 25, 50, 100 and 300 simulated nodes",
             needs: &[],
-            work: Work::Checks(vec![cargo(&format!("{RUN_SCALE} 25 50 100 300"))]),
+            work: Work::Checks(vec![
+                cargo(&format!("{RUN_SCALE} 25 50 100 300")),
+                cargo(&format!("{RUN_SCALE} home 25 100 300")),
+            ]),
         },
         Step {
             name: "scale-restart",

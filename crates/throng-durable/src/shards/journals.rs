@@ -13,7 +13,7 @@ use super::HOME;
 use crate::store::{JournalKey, JournalPage, JournalPosition, JournalSpace, Store, StoreError};
 
 /// The shards that are not needed yet are read this often, so that their first slots cause no gap.
-const SPARE_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const SPARE_INTERVAL: Duration = Duration::from_secs(5);
 const SPARE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How far the journal of each shard has been read.

@@ -60,8 +60,12 @@ pub(crate) fn plan(
         true => Some(*id),
         false => current.get(name).copied(),
     };
+    // Otherwise each commit would wait for a voter that stays, but is far behind.
+    let can_commit = |next: &BTreeSet<VoterId>| {
+        wanted.is_none() || is_majority(next.iter().filter(|id| has_caught_up(**id)).count(), next.len())
+    };
     match targets.iter().map(ready_id).collect::<Option<BTreeSet<_>>>() {
-        Some(next) if next != *voters && has_answering_majority(&next, answering) => {
+        Some(next) if next != *voters && has_answering_majority(&next, answering) && can_commit(&next) => {
             Plan::Change(Change::SetVoters(next))
         }
         _ if targets.keys().eq(voters) => Plan::Done,
@@ -145,6 +149,7 @@ mod tests {
         assert!(
             matches!(next(&five, "ade", &[1, 2, 3], &[]), Plan::Blocked(why) if why.contains("no majority"))
         );
-        assert_eq!(next(&five, "abd", &[1, 2, 3], &[]), set([1, 2, 4]));
+        assert_eq!(next(&five, "abd", &[1, 2, 3], &[1, 3]), Plan::Wait);
+        assert_eq!(next(&five, "abd", &[1, 2, 3], &[1, 2]), set([1, 2, 4]));
     }
 }

@@ -80,7 +80,7 @@ impl View {
     fn why_no_leader(&self) -> String {
         if let Some(leader) = self.rival() {
             return format!(
-                "{} has begun a store of its own, but is a voter of the store that {leader} leads; stop it, move \
+                "{} has begun a store of its own, but belongs to the store that {leader} leads; stop it, move \
                  its folder away, and start it with the other nodes as its seeds",
                 self.own_name
             );

@@ -182,7 +182,10 @@ impl View {
     /// Whether the store counts on this node's name, or is about to.
     pub(crate) fn needs_voter(&self) -> bool {
         let mut members = self.members.iter().flat_map(|members| members.nodes.values());
-        self.recruited_at.is_some() || members.any(|name| *name == self.own_name)
+        let restores = |other: &Standing| other.has_seed && other.voters.contains(&self.own_name);
+        self.standings.values().any(restores)
+            || self.recruited_at.is_some()
+            || members.any(|name| *name == self.own_name)
     }
 
     /// Whether this node votes in a store whose voters are not those of its settings.
@@ -193,17 +196,19 @@ impl View {
             && voters().any(|name| !self.settings.contains(name))
     }
 
-    /// The leader of another store that counts on this node, if this node is the only voter of its own.
+    /// The leader of another store that has or had this voter, if this node is the only voter of its own.
     ///
     /// A first node that loses its folder, and finds no other node in time, begins such an empty store.
-    pub(super) fn rival(&self) -> Option<&String> {
+    pub(crate) fn rival(&self) -> Option<&String> {
         let own = self.standings.get(&self.own_name)?;
         own.running().filter(|running| running.members.nodes.len() == 1)?;
-        let counts_on_it = |running: &Running| {
-            running.leads && running.members.voters().any(|(_, name)| *name == self.own_name)
+        let is_rival = |other: &Standing| {
+            let Some((running, founding)) = other.running().zip(other.founding.as_ref()) else {
+                return false;
+            };
+            let mut names = running.members.nodes.values().chain(founding.members.keys());
+            running.leads && other.store() != own.store() && names.any(|name| *name == self.own_name)
         };
-        let is_rival =
-            |other: &Standing| other.store() != own.store() && other.running().is_some_and(counts_on_it);
         self.standings.iter().find(|(_, other)| is_rival(other)).map(|(name, _)| name)
     }
 

@@ -92,7 +92,7 @@ impl Files {
 
     /// Deletes the closed files of the voter with this name, unless they belong to another store.
     ///
-    /// The log is first: after a crash in between, the folder counts as damaged, and does not vote.
+    /// The log is last, because a repeat after a crash needs its identity.
     pub(crate) fn delete(
         folder: &Folder,
         name: &str,
@@ -107,7 +107,7 @@ impl Files {
             return Err(OpenRaftError::UnusedData { path: folder.path().to_owned(), reason });
         }
         Files::mark_voters_changed(folder)?;
-        for file in [VOTER_LOG_NAME, replica::FILE_NAME, INCOMING_FILE_NAME, IMPORTED_FILE_NAME] {
+        for file in [IMPORTED_FILE_NAME, INCOMING_FILE_NAME, replica::FILE_NAME, VOTER_LOG_NAME] {
             folder.remove(file)?;
             folder.remove(&checksums_name(file))?;
         }

@@ -26,7 +26,7 @@ const PLANTED_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding> {
     let began = Instant::now();
     let mut up_since = BTreeMap::new();
-    let may_create = files.has_seed() || !Files::have_voters_changed(&member.folder);
+    let may_begin_empty = !Files::have_voters_changed(&member.folder);
     loop {
         let next_change = member.view.next_change();
         let has_heard_all = has_heard_all(member, &mut up_since);
@@ -34,7 +34,9 @@ pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding>
             (Step::Start, Some(founding)) => return Ok(founding),
             (_, Some(founding)) if !files.log.is_blank() => return Ok(founding),
             (Step::Accept(founding), _) => sync(member, files, founding, "joined").await?,
-            (Step::Propose { members, seed, shard }, _) if has_heard_all && may_create => {
+            (Step::Propose { members, seed, shard }, _)
+                if has_heard_all && (may_begin_empty || seed.is_some()) =>
+            {
                 let new_id =
                     StoreId(u128::from(member.port.random()) << 64 | u128::from(member.port.random()));
                 let store = shard.unwrap_or(new_id);

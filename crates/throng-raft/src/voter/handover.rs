@@ -37,10 +37,9 @@ impl Voter {
         self.transfer_leadership_among(|_| true).await
     }
 
-    pub(super) async fn transfer_leadership_among(&self, may_lead: impl Fn(&str) -> bool) -> bool {
+    pub(super) async fn transfer_leadership_among(&self, may_lead: impl Fn(&VoterId) -> bool) -> bool {
         let mut healthy = self.healthy_others();
-        let answering = self.answering();
-        healthy.retain(|healthy| answering.iter().any(|(name, id)| id == healthy && may_lead(name)));
+        healthy.retain(may_lead);
         let successor =
             self.with_metrics(|metrics| healthy.into_iter().max_by_key(|id| confirmed(metrics, *id)));
         match successor.filter(|_| self.leads()) {

@@ -11,10 +11,12 @@ use crate::{
     decide::{Change, Plan, list, plan},
     format::{Members, Reply},
     options::Names,
-    types::{LogId, VoterId},
+    types::{LogId, Metrics, VoterId},
 };
 
 const INTERVAL: Duration = Duration::from_millis(100);
+/// Under steady writes, a node with a slower disk or link always lags by a few intervals.
+const MARKS: usize = 4;
 /// A change cannot end without a majority. The next plan goes on from where it has stopped.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// An operator's request is forgotten if it is not repeated for this long.
@@ -24,22 +26,27 @@ const WANTED_TIME: Duration = Duration::from_secs(5);
 pub(super) struct WantedVoters {
     /// The voters that an operator has asked for, and when.
     names: Mutex<Option<(Names, Instant)>>,
-    /// The number of entries that the leader had applied at its last look. A learner with as many has caught
-    /// up.
-    mark: Mutex<u64>,
+    /// The numbers of entries that the leader had applied at its last looks. A node with as many as the oldest
+    /// has caught up.
+    marks: Mutex<[u64; MARKS]>,
 }
 
 impl Voter {
     pub(super) async fn change_membership(&self) -> Infallible {
         let mut has_offered_lead = false;
+        *self.wanted.marks.lock() = [u64::MAX; MARKS];
         loop {
-            *self.wanted.mark.lock() = self.replica.progress().count();
+            self.add_mark();
             sleep(INTERVAL).await;
             let wanted = self.wanted_names();
             // A leader that removes itself would cause an election.
             let successors = wanted.as_ref().filter(|names| !names.contains(self.member.name()));
             if let Some(names) = successors.filter(|_| !has_offered_lead) {
-                self.transfer_leadership_among(|name| names.contains(name)).await;
+                let mut ready = self.answering();
+                ready.retain(|name, id| {
+                    names.contains(name) && self.with_metrics(|metrics| self.has_caught_up(metrics, *id))
+                });
+                self.transfer_leadership_among(|id| ready.values().any(|ready| ready == id)).await;
             }
             has_offered_lead = successors.is_some();
             if self.leads()
@@ -84,6 +91,17 @@ impl Voter {
         running.map(|(name, standing, _)| (name.clone(), standing.id)).collect()
     }
 
+    fn add_mark(&self) {
+        let mut marks = self.wanted.marks.lock();
+        marks[0] = self.replica.progress().count();
+        marks.rotate_left(1);
+    }
+
+    fn has_caught_up(&self, metrics: &Metrics, id: VoterId) -> bool {
+        id == self.id
+            || confirmed(metrics, id).is_some_and(|confirmed| confirmed >= self.wanted.marks.lock()[0])
+    }
+
     fn wanted_names(&self) -> Option<Names> {
         self.wanted.names.lock().clone().filter(|(_, at)| at.elapsed() < WANTED_TIME).map(|(names, _)| names)
     }
@@ -91,11 +109,10 @@ impl Voter {
     /// Also returns the membership on which the plan rests, and the id of its entry.
     fn plan(&self, wanted: Option<&Names>) -> (Plan, Members, Option<LogId>) {
         let answering = self.answering();
-        let mark = *self.wanted.mark.lock();
         self.with_metrics(|metrics| {
             let members = metrics.membership_config.membership().into();
             let id = *metrics.membership_config.log_id();
-            let has_caught_up = |id| confirmed(metrics, id).is_some_and(|confirmed| confirmed >= mark);
+            let has_caught_up = |id| self.has_caught_up(metrics, id);
             match id == *metrics.committed_membership_config.log_id() {
                 true => (plan(&members, wanted, &answering, has_caught_up), members, id),
                 false => (Plan::Wait, members, id),

@@ -46,10 +46,8 @@ pub(crate) async fn open_folder(member: &Member) -> Result<Opened, OpenRaftError
         Err(error @ OpenRaftError::UnusedData { .. }) => Err(error),
         Err(error) if member.is_in_settings() => Err(error),
         // A client may be given any folder. If the store counts on this node, its voter reports the error.
-        Err(error) => {
-            tracing::info!(store = member.location, %error, "this node starts as a client");
-            Ok(None)
-        }
+        Err(OpenRaftError::OtherVoter { .. } | OpenRaftError::OtherStore { .. }) => Ok(None),
+        Err(error) => Ok(Some(Err(error))),
     }
 }
 

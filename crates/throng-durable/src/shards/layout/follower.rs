@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use throng_runtime::__private::warn_limited;
 use tokio::time::{sleep, timeout};
@@ -66,20 +67,26 @@ impl Layout {
 
     async fn catch_up(&self, followed: &Mutex<LayoutRecord>, deleted: &mut Names) -> Result<(), StoreError> {
         let sharding = &self.sharding;
-        let (record, revision) = self.read().await?;
+        let (record, _) = self.read().await?;
         followed.lock().clone_from(&record);
+        let mut first_reads = Vec::new();
         for (name, shard) in &record.shards {
             // The settings may name it too, for a rollback or a recovery.
             if sharding.state.shard(name).is_err() {
                 let store = self.hooks.open_shard(name, shard.voters.clone(), shard.id).await?;
                 accept_as_shard(&store);
                 sharding.state.add(name, store);
+                first_reads.extend(shard.id.is_some().then(|| sharding.read_record(name)));
             }
         }
+        // A voter knows that it has to catch up only when it has heard of its leader.
+        drop(timeout(OPEN_TIMEOUT, join_all(first_reads)).await);
         let mut available = Names::new();
         for name in sharding.state.names() {
             let Some(store) = sharding.shard(&name) else { continue };
-            if let Some(hooks) = hooks_of(&store).filter(|_| revision.is_some()) {
+            if record.home.is_some()
+                && let Some(hooks) = hooks_of(&store)
+            {
                 hooks.note_layout();
             }
             available.extend(store.outage().is_none().then(|| name.to_string()));

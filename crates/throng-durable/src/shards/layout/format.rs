@@ -1,4 +1,4 @@
-//! The stored form of the layout, version 1. It is in no backup, so a restored store has no layout.
+//! The stored form of the layout, version 1.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,6 +17,8 @@ pub(super) type Names = BTreeSet<String>;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct LayoutRecord {
+    /// A restored store has another id, and ignores a layout that has come with its backup.
+    pub(super) home: Option<StoreId>,
     /// The shards that all nodes open, besides those in their settings.
     pub(super) shards: BTreeMap<String, GrownShard>,
     /// The shards that never join again, and whose files the nodes delete.
@@ -160,6 +162,7 @@ mod tests {
         ];
         let goal = LayoutGoal::Grow { spares: 1 };
         let layout = LayoutRecord {
+            home: Some(StoreId(1)),
             shards: [("s3".into(), GrownShard { voters: names("def"), id: Some(StoreId(7)) })].into(),
             retired: [("s2".into(), None)].into(),
             decommissioned: names("g"),

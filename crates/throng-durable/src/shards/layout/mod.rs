@@ -20,6 +20,7 @@ mod survey;
 use std::{fmt, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use tokio::time::sleep;
 
 pub use self::{
     format::LayoutGoal,
@@ -34,6 +35,9 @@ use crate::store::{Store, StoreError, Transaction, Voter};
 
 /// A shorter time would replace a voter in each deploy.
 const REPLACE_AFTER_MIN: Duration = Duration::from_secs(10);
+
+/// A leader may still carry out a change of its voters for 5 s after the last request.
+const CANCEL_TIME: Duration = Duration::from_secs(6);
 
 const ENDS_ROLLBACK: &str =
     "Before a rollback to Throng 0.1.3, name the new voters and shards in the settings.";
@@ -194,7 +198,11 @@ impl Layout {
     ///
     /// After a dropped future, the change may have been cancelled.
     pub async fn cancel(&self) -> Result<bool, StoreError> {
-        self.update(LayoutRecord::cancel).await
+        let was_running = self.update(LayoutRecord::cancel).await?;
+        if was_running {
+            sleep(CANCEL_TIME).await;
+        }
+        Ok(was_running)
     }
 
     /// Sets the time after which a spare replaces a dead voter. `None` turns that off.

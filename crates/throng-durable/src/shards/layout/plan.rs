@@ -118,17 +118,17 @@ impl Topology {
         Ok(())
     }
 
+    /// The spare takes the dead node's place in each shard that has a majority.
     fn replace(&mut self, shard: &str, voter: &str) -> Result<(), String> {
-        self.eligible = self.spares();
-        if self.eligible.is_empty() {
-            return Err(format!("no spare can replace {voter}; start a further node"));
+        let voters = self.shards.get(shard).ok_or_else(|| format!("the shard {shard} is gone"))?;
+        let spare = self.choose(&self.spares(), &(voters - &self.dead));
+        let spare = spare.ok_or_else(|| format!("no spare can replace {voter}; start a further node"))?;
+        for voters in self.shards.values_mut() {
+            let has_majority = 2 * voters.difference(&self.dead).count() > voters.len();
+            if has_majority && self.dead.contains(voter) && voters.remove(voter) {
+                voters.insert(spare.clone());
+            }
         }
-        let voters = self.shards.get_mut(shard).ok_or_else(|| format!("the shard {shard} is gone"))?;
-        let count = voters.len();
-        if self.dead.contains(voter) {
-            voters.remove(voter);
-        }
-        self.fill(shard, count);
         Ok(())
     }
 
@@ -339,6 +339,12 @@ mod tests {
                 "{topology:?}"
             );
         }
+    }
+
+    #[test]
+    fn z15_a_spare_takes_each_place_of_a_dead_node_that_has_a_majority() {
+        let replace = LayoutGoal::Replace { shard: HOME.into(), voter: "c".into() };
+        assert_eq!(summary(&topology("abc abc acx", "abde", "1213"), &replace), "home=abe two=abe");
     }
 
     #[test]

@@ -17,10 +17,10 @@ pub(super) const LAYOUT_HINT: &str = "throng.layout";
 
 impl Layout {
     pub(super) async fn read(&self) -> Result<(LayoutRecord, Option<Revision>), StoreError> {
-        match self.sharding.get_on(HOME, &MOVES, LAYOUT_KEY).await? {
-            Some(entry) => Ok((format::decode(&entry.value)?, Some(entry.revision))),
-            None => Ok((LayoutRecord::default(), None)),
-        }
+        let entry = self.sharding.get_on(HOME, &MOVES, LAYOUT_KEY).await?;
+        let record = entry.as_ref().map(|entry| format::decode::<LayoutRecord>(&entry.value)).transpose()?;
+        let record = record.filter(|record| record.home == Some(self.sharding.home.id()));
+        Ok((record.unwrap_or_default(), entry.map(|entry| entry.revision)))
     }
 
     /// Replaces the layout of this revision together with a transaction, or fails with a conflict.
@@ -30,8 +30,9 @@ impl Layout {
         revision: Option<Revision>,
         with: Transaction,
     ) -> Result<(), StoreError> {
+        let record = LayoutRecord { home: Some(self.sharding.home.id()), ..record.clone() };
         let unchanged = with.require(&MOVES, LAYOUT_KEY, revision);
-        self.sharding.commit_on(HOME, unchanged.put(&MOVES, LAYOUT_KEY, format::encode(record))).await?;
+        self.sharding.commit_on(HOME, unchanged.put(&MOVES, LAYOUT_KEY, format::encode(&record))).await?;
         self.sharding.home.hint(LAYOUT_HINT);
         Ok(())
     }

@@ -13,7 +13,7 @@ use super::{
     spares::Absences,
 };
 use crate::{
-    shards::{HOME, RebalanceOptions},
+    shards::{HOME, RebalanceOptions, journals::SPARE_INTERVAL},
     store::{StoreError, VoterRole},
 };
 
@@ -105,6 +105,10 @@ impl Layout {
             Step::Create { shard, voters } => self.create(change, shard, voters).await,
             Step::Rebalance => {
                 until_ok(|| self.check_opened(record)).await?;
+                if self.sharding.read_plan().await?.is_none() {
+                    // A mirror that has no position in a new shard's journal compares all its rows.
+                    sleep(SPARE_INTERVAL + 4 * INTERVAL).await;
+                }
                 self.rebalance(change, None).await
             }
             Step::Retire { shard } => {
@@ -173,7 +177,10 @@ impl Layout {
     /// Fails unless each node can use each shard, so that the first moved slot fails no call.
     async fn check_opened(&self, record: &LayoutRecord) -> Result<(), StoreError> {
         for (node, report) in self.reports().await? {
-            let Following::Shards(open) = &report.following else { continue };
+            let open = match report.following {
+                Following::Shards(open) => open,
+                _ => Names::new(),
+            };
             let mut created = record.shards.iter().filter(|(_, grown)| grown.id.is_some());
             if let Some((shard, _)) = created.find(|(shard, _)| !open.contains(*shard)) {
                 return Err(StoreError::unavailable(format_args!(

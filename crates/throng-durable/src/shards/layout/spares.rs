@@ -71,7 +71,7 @@ impl Layout {
         topology.eligible = &topology.eligible - &absences.tried;
         let goal = LayoutGoal::Replace { shard, voter };
         let steps = plan(&topology, &goal).map_err(StoreError::invalid)?.steps;
-        let [step @ Step::SetVoters { from, to, .. }] = &*steps else { return Ok(()) };
+        let [step @ Step::SetVoters { from, to, .. }, ..] = &*steps else { return Ok(()) };
         absences.tried.extend(to - from);
         tracing::warn!(%step, "a voter has been dead for {time:?}, so a spare replaces it");
         record.begin(goal, steps, BYTES_PER_SECOND);

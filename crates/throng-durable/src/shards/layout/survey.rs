@@ -29,6 +29,14 @@ impl Layout {
         sharding.current(HOME).await?;
         for shard in sharding.names() {
             sharding.current(&shard).await?;
+            if let Some(learner) =
+                self.voters_of(&shard).iter().find(|voter| voter.role == VoterRole::Learner)
+            {
+                return Err(StoreError::invalid(format_args!(
+                    "{} is still copying the shard {shard}; wait until `throng store status` shows no learner",
+                    learner.name
+                )));
+            }
         }
         let mut topology = self.topology(record).await?;
         if let LayoutGoal::Grow { .. } = goal {

@@ -153,13 +153,24 @@ async fn z12_a_removed_first_voter_deletes_its_files_and_never_begins_a_store() 
 #[tokio::test(start_paused = true)]
 async fn z12_a_first_voter_that_has_begun_another_store_stops_serving_when_it_meets_the_others() {
     let mut nodes = grown_from_one().await;
+    nodes.store("b").set_voters(["b"]).await.unwrap();
     nodes.crash_all().await;
     nodes.cluster.disk("a").wipe();
     nodes.start_all(["a"]).await;
-    for name in ["b", "c"] {
-        nodes.start(name).await;
-    }
+    nodes.start("b").await;
     nodes.until("a is not ready", |nodes| !nodes.is_ready("a")).await;
     assert_names(put(&nodes.store("a"), "k", "v").await.unwrap_err(), "a has begun a store of its own");
-    assert_eq!(count(&nodes.store("b")).await, 10);
+    assert_eq!(count(&nodes.start("client").await).await, 10);
+}
+
+#[tokio::test(start_paused = true)]
+async fn z14_a_store_keeps_serving_while_the_only_voter_that_stays_is_behind() {
+    let mut nodes = Nodes::three().await;
+    let [leader, _, slow] = nodes.ranks().await;
+    let store = nodes.store(leader);
+    nodes.cluster.disk(slow).set_sync_time(seconds(60));
+    put(&store, "first", "v").await.unwrap();
+    sleep(seconds(1)).await;
+    assert!(timeout(seconds(5), store.set_voters([slow])).await.is_err());
+    put(&store, "second", "v").await.unwrap();
 }

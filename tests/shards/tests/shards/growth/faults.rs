@@ -35,6 +35,11 @@ async fn change_through_faults(nodes: &mut Nodes, goal: &LayoutGoal, rng: &mut R
     let id = nodes.begin(goal).await;
     let mut step = 0;
     while nodes.until_step(id, step).await {
+        // The second step of a growth pauses before its first move.
+        let sharding = nodes.store().sharding().unwrap();
+        if *goal == GROW && step == 1 && rng.chance(75) {
+            nodes.until("the new shard joins", async || sharding.names().len() > 1).await;
+        }
         sleep(Duration::from_millis(rng.below(1_000))).await;
         print!("{goal:?}, step {step}: ");
         strike(nodes, rng).await;

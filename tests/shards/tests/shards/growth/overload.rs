@@ -32,8 +32,9 @@ async fn z13_a_store_with_half_as_many_calls_again_as_it_can_take_grows_and_then
     let disks = Vec::from_iter(names("abcdef").iter().map(|name| nodes.cluster.disk(name)));
     let banks = nodes.banks();
     let scenario = async {
-        let flood = offer(&banks, DISK_BYTES_PER_SECOND / NOTE_BYTES as f64 * 1.5, sleep(WINDOW)).await;
-        let rate = 1.5 * f64::from(flood.answered) / WINDOW.as_secs_f64();
+        let flood_began = Instant::now();
+        let flood = offer(&banks, DISK_BYTES_PER_SECOND / NOTE_BYTES as f64, sleep(2 * WINDOW)).await;
+        let rate = 1.5 * f64::from(flood.answered) / flood_began.elapsed().as_secs_f64();
         let before = offer(&banks, rate, sleep(WINDOW)).await;
         assert!(before.refused > 0, "{before:?}");
         let began = Instant::now();
