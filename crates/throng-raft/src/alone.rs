@@ -29,8 +29,7 @@ pub async fn open_alone(tool: &Node, path: &Path) -> Result<Option<Store>, Box<d
     let read = folder.clone().run(move || Files::open(&folder).inspect(Files::release));
     let log = read.await.ok_or(OpenStoreError::ShuttingDown)??.log;
     let identity = log.identity();
-    let Some(founding) = identity.founding.filter(|_| log.last_entry().is_some() || log.purged().is_some())
-    else {
+    let Some(founding) = identity.founding.filter(|_| !log.is_blank()) else {
         return Ok(None);
     };
     // The cluster is never started, so the voter reaches no other node. Without a secret, it would need the

@@ -58,8 +58,8 @@ pub struct RaftOptions {
     /// The zone of this node, such as its data centre or rack. `throng store grow` puts the voters of a shard
     /// into different zones.
     pub zone: Option<String>,
-    /// Whether `throng store grow`, `decommission` and `auto-replace` may choose this node as a voter. Turn it
-    /// off on a node whose name or folder does not last. Default: true.
+    /// Whether `throng store grow`, `decommission` and `auto-replace` may choose this node as a voter. Turn
+    /// it off on a node whose name or folder does not last. Default: true.
     pub eligible: bool,
     #[serde(skip)]
     pub(crate) fault: Option<PlantedFault>,

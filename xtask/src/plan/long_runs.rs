@@ -88,6 +88,15 @@ pub(super) fn steps() -> Vec<Step> {
             work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 1 jobs::runs::the_simulation_")]),
         },
         Step {
+            name: "growth",
+            about: "one program becomes three, six and three under calls and jobs, and moves to PostgreSQL; an overloaded store grows",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![
+                cargo(BUILD_PROGRAMS),
+                ignored_tests("shards", "--test-threads 1 growth::"),
+            ]),
+        },
+        Step {
             name: "bank-shards",
             about: "the bank gets a second shard and retires it, and no payment fails",
             needs: &[],

@@ -215,12 +215,6 @@ fn waiting_steps() -> Vec<Step> {
             work: Work::Tests(vec![ignored_tests("cli", "backup_command::bucket::")]),
         },
         Step {
-            name: "growth",
-            about: "one program becomes three, six and three under calls and jobs, and moves to PostgreSQL",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![ignored_tests("shards", "growth::programs::z13_")]),
-        },
-        Step {
             name: "prometheus",
             about: "Prometheus reads the metrics and reports no problem",
             needs: &[Tool::Prometheus],

@@ -167,6 +167,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "throng-cluster",
             "throng-durable",
+            "throng-jobs",
             "throng-macros",
             "throng-pubsub",
             "throng-raft",

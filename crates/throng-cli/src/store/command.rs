@@ -307,8 +307,8 @@ pub(super) enum StoreCommand {
     /// voters. After that, each three nodes become a further shard, which takes a share of the sharded
     /// `Durable`s. The voters of a shard are put into different zones, where nodes name theirs.
     ///
-    /// The command prints its plan, and asks on a terminal. The nodes do the work, and continue after Ctrl-C or
-    /// a crash: run the command again to watch them.
+    /// The command prints its plan, and asks on a terminal. The nodes do the work, and continue after Ctrl-C
+    /// or a crash: run the command again to watch them.
     Grow {
         /// Leaves this many nodes without data, for `throng store auto-replace`.
         #[arg(long, value_name = "NODES", default_value_t = 0)]
@@ -324,8 +324,8 @@ pub(super) enum StoreCommand {
     /// Other nodes take their places as voters. If too few nodes stay, shards are retired, so check that the
     /// other disks have room. A node may be dead already, if its shards still have a majority.
     ///
-    /// The command prints its plan, and asks on a terminal. The nodes do the work, and continue after Ctrl-C or
-    /// a crash: run the command again to watch them.
+    /// The command prints its plan, and asks on a terminal. The nodes do the work, and continue after Ctrl-C
+    /// or a crash: run the command again to watch them.
     Decommission {
         /// All nodes that are to leave.
         #[arg(value_name = "NODE", value_delimiter = ',', required_unless_present = "cancel")]
@@ -338,8 +338,8 @@ pub(super) enum StoreCommand {
     },
     /// Lets a spare replace a dead voter, or shows that setting and the spares. It is off by default.
     ///
-    /// A spare is a running node without data. The store replaces one voter at a time, and only while its shard
-    /// has a majority. A replaced node that comes back deletes its copy, and is a spare.
+    /// A spare is a running node without data. The store replaces one voter at a time, and only while its
+    /// shard has a majority. A replaced node that comes back deletes its copy, and is a spare.
     AutoReplace {
         /// How long a voter has to be dead, such as 10m, or off. Choose more than a reboot takes.
         #[arg(value_name = "TIME", value_parser = parse_replace_after)]
@@ -390,8 +390,8 @@ pub(super) enum StoreCommand {
     Shards,
     /// Spreads the slots evenly over all shards. The store keeps serving.
     ///
-    /// `throng store grow` adds replicated shards. To add a shard in PostgreSQL, name it in the settings of all
-    /// nodes, deploy, and run this command.
+    /// `throng store grow` adds replicated shards. To add a shard in PostgreSQL, name it in the settings of
+    /// all nodes, deploy, and run this command.
     ///
     /// The nodes do the work, and the command watches. After Ctrl-C, or if the node stops, the rebalance
     /// continues: run the command again to watch it, or to change its --rate. The exit code is 0 only when

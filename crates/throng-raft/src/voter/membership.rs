@@ -26,8 +26,8 @@ const WANTED_TIME: Duration = Duration::from_secs(5);
 pub(super) struct WantedVoters {
     /// The voters that an operator has asked for, and when.
     names: Mutex<Option<(Names, Instant)>>,
-    /// The numbers of entries that the leader had applied at its last looks. A node with as many as the oldest
-    /// has caught up.
+    /// The numbers of entries that the leader had applied at its last looks. A node with as many as the
+    /// oldest has caught up.
     marks: Mutex<[u64; MARKS]>,
 }
 

@@ -235,3 +235,22 @@ async fn u31_the_folder_of_the_last_survivor_becomes_a_new_store() {
         assert_eq!(add(&carts, customer, "milk").await, 2);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn z17_only_the_folder_of_an_only_voter_is_backed_up() {
+    let mut nodes = Nodes::new("alone");
+    nodes.start("abc", "abc").await;
+    let carts = nodes.start_carts("a").await;
+    nodes.wait_for_votes("a", "abc").await;
+    nodes.stop("c").await;
+    add(&carts, "alice", "tea").await;
+    nodes.place.answer("voters a --socket a.sock").await;
+    nodes.place.expect_refusal("grow --socket a.sock", "`Store::sharded(store).open()`").await;
+    for folder in ["a", "c"] {
+        nodes.place.expect_refusal(&format!("backup last --folder {folder}"), "only voter, stopped").await;
+    }
+    nodes.stop("ab").await;
+    nodes.place.answer("backup last --folder a").await;
+    nodes.place.answer("restore last --folder restored").await;
+    assert!(nodes.place.answer("show carts alice --folder restored").await.contains("tea"));
+}

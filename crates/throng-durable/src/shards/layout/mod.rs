@@ -188,7 +188,8 @@ impl Layout {
         Ok(Some(LayoutProgress { finished: change.finished, new_voters, problem: change.problem }))
     }
 
-    /// Drops the steps that are left, and returns whether a change was running. It leaves a rebalance running.
+    /// Drops the steps that are left, and returns whether a change was running. It leaves a rebalance
+    /// running.
     ///
     /// # Errors
     ///

@@ -53,7 +53,8 @@ impl Layout {
         }
     }
 
-    /// Lets the nodes delete a shard. It conflicts if the shard has joined, or the change is not at `position`.
+    /// Lets the nodes delete a shard. It conflicts if the shard has joined, or the change is not at
+    /// `position`.
     pub(super) async fn mark_retired(
         &self,
         shard: &str,

@@ -1,4 +1,5 @@
-//! Simulated nodes under calls and jobs. A node's name is one letter, and all settings name only the voter `a`.
+//! Simulated nodes under calls and jobs. A node's name is one letter, and all settings name only the voter
+//! `a`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
