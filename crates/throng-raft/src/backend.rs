@@ -24,7 +24,7 @@ use crate::{
     },
     format::{Bytes, Message, Operation, Query, Reply},
     layout::LayoutHooks,
-    member::Member,
+    member::{Member, location},
     monitor,
     options::{Names, check_voters},
     poller::recruit,
@@ -180,7 +180,7 @@ impl Backend for RaftBackend {
     }
 
     fn location(&self) -> String {
-        self.member.location.clone()
+        location(&self.member.view.borrow(), &self.member.folder, &self.member.options)
     }
 
     fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {

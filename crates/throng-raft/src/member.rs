@@ -68,11 +68,8 @@ impl Member {
         role: Role,
     ) -> Member {
         let name = port.node().name();
-        let location = match voters.contains(name) {
-            true => folder.path().display().to_string(),
-            false => format!("{} on {}", options.name, Vec::from_iter(voters.iter().cloned()).join(", ")),
-        };
         let view = ordered_watch::Sender::new(View::new(name, voters.clone(), &options));
+        let location = location(&view.borrow(), &folder, &options);
         let own = Mutex::new(Own { stage: Stage::starting(name), ..Own::default() });
         let standing_changed = Notify::new();
         Member {
@@ -270,6 +267,14 @@ impl Listener for Member {
             }
         }
     }
+}
+
+/// The folder of a voter, or the voters that a client knows.
+pub(crate) fn location(view: &View, folder: &Folder, options: &RaftOptions) -> String {
+    if view.is_voter() {
+        return folder.path().display().to_string();
+    }
+    format!("{} on {}", options.name, Vec::from_iter(view.voter_names()).join(", "))
 }
 
 pub(crate) fn respond(responder: Responder, reply: &Reply) {

@@ -328,7 +328,12 @@ pub(super) enum StoreCommand {
     /// or a crash: run the command again to watch them.
     Decommission {
         /// All nodes that are to leave.
-        #[arg(value_name = "NODE", value_delimiter = ',', required_unless_present = "cancel")]
+        #[arg(
+            value_name = "NODE",
+            value_delimiter = ',',
+            required_unless_present = "cancel",
+            conflicts_with = "cancel"
+        )]
         names: Vec<String>,
         #[command(flatten)]
         moves: MoveArgs,

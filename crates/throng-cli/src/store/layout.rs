@@ -82,7 +82,7 @@ async fn watch(
                 output.progress_with_bar("", &format!("step {} of {steps}: {}", finished + 1, text(&info)));
             }
             Ok(Reply::Rebalancing(Some(info))) => output.progress_with_bar("", &shards::progress(&info)),
-            Ok(Reply::Progress(_)) => {}
+            Ok(Reply::Progress(_)) => output.progress_with_bar("", "still working"),
             Err(ClientError::Refused(why)) => return Ok(Reply::Refused(why)),
             outcome => return Ok(outcome?),
         }

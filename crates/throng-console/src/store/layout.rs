@@ -36,7 +36,8 @@ pub(super) async fn answer(
             LayoutReply::Changed { target, steps: steps.len() }
         }
         LayoutRequest::Cancel => {
-            let was_running = layout.cancel().await?;
+            let was_moving = store.sharding()?.progress().await?.is_some();
+            let was_running = layout.cancel().await? || was_moving;
             if was_running {
                 tracing::info!("an operator cancelled the change of the layout");
                 shards::cancel(store, replies).await?;

@@ -63,7 +63,7 @@ fn describe(store: &Store, failure: Option<StoreError>) -> StoreStatusInfo {
     StoreStatusInfo {
         survives_stop: Some(failure.is_none() && has_spare),
         id: known_id(store),
-        location: store.location().to_owned(),
+        location: store.current_location(),
         serves: failure.is_none(),
         warning: failure.map(|error| error.to_string()).or(risk),
         replication: replication.map(|Replication { leader, term, voters, .. }| ReplicationInfo {

@@ -175,9 +175,13 @@ impl Sharding {
     ///
     /// After a dropped future, the rebalance may have been cancelled.
     pub async fn cancel(&self) -> Result<(), StoreError> {
-        if let Some(layout) = Layout::of_sharding(self) {
-            layout.cancel().await?;
+        match Layout::of_sharding(self) {
+            Some(layout) => layout.cancel().await.map(drop),
+            None => self.cancel_moves().await,
         }
+    }
+
+    pub(super) async fn cancel_moves(&self) -> Result<(), StoreError> {
         while let Some((plan, revision)) = self.read_plan().await? {
             // Otherwise a mistyped rate would delay the undoing, and with it each further rebalance.
             let bytes_per_second_max = plan.bytes_per_second_max.max(BYTES_PER_SECOND);

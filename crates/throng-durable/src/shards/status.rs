@@ -169,7 +169,7 @@ impl Sharding {
         } else {
             self.view().member(name).map(|member| member.id)
         };
-        let location = self.shard(name).map(|store| store.location().to_owned()).unwrap_or_default();
+        let location = self.shard(name).map(|store| store.current_location()).unwrap_or_default();
         let mut status = ShardStatus {
             name: name.to_string(),
             location,

@@ -191,6 +191,12 @@ impl Store {
         self.check_not_stopped().err().or_else(|| self.0.backend.outage())
     }
 
+    /// As [`location`](Store::location), but it follows changes of the voters.
+    #[doc(hidden)]
+    pub fn current_location(&self) -> String {
+        self.0.backend.location()
+    }
+
     /// Waits until the store has no [outage](Store::outage), for as long as it takes.
     ///
     /// # Cancel safety

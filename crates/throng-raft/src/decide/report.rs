@@ -169,7 +169,7 @@ impl View {
     }
 
     /// The voters of the store, or those of the settings until they are known.
-    pub(super) fn voter_names(&self) -> Names {
+    pub(crate) fn voter_names(&self) -> Names {
         match &self.members {
             Some(members) => members.voters().map(|(_, name)| name.clone()).collect(),
             None => self.settings.clone(),

@@ -27,7 +27,7 @@ pub use self::{
     hooks::{Following, NodeAnswer, NodeReport, VoterHooks, set_voter_hooks},
 };
 use self::{
-    format::{Change, LayoutRecord, Names, Step},
+    format::{Change, LayoutRecord, Names, Step, list},
     hooks::hooks_of,
 };
 use super::{RebalanceOptions, Sharding, rebalance::BYTES_PER_SECOND};
@@ -112,6 +112,10 @@ impl Layout {
         }
         let topology = self.topology_for(&record, goal).await?;
         let mut plan = plan::plan(&topology, goal).map_err(StoreError::invalid)?;
+        let returning = &record.decommissioned & &topology.eligible;
+        if !returning.is_empty() {
+            plan.notes.push(format!("These nodes are no longer decommissioned: {}.", list(&returning)));
+        }
         if !plan.steps.is_empty() {
             plan.notes.push(ENDS_ROLLBACK.to_owned());
         }
@@ -188,8 +192,7 @@ impl Layout {
         Ok(Some(LayoutProgress { finished: change.finished, new_voters, problem: change.problem }))
     }
 
-    /// Drops the steps that are left, and returns whether a change was running. It leaves a rebalance
-    /// running.
+    /// Drops the steps that are left, and cancels a rebalance. Returns whether a change was running.
     ///
     /// # Errors
     ///
@@ -200,8 +203,11 @@ impl Layout {
     /// After a dropped future, the change may have been cancelled.
     pub async fn cancel(&self) -> Result<bool, StoreError> {
         let was_running = self.update(LayoutRecord::cancel).await?;
+        self.sharding.cancel_moves().await?;
         if was_running {
             sleep(CANCEL_TIME).await;
+            // The runner may just have begun a rebalance.
+            self.sharding.cancel_moves().await?;
         }
         Ok(was_running)
     }

@@ -228,6 +228,11 @@ impl Topology {
         }
         let spares = self.spares();
         if let LayoutGoal::Grow { spares: wanted } = goal
+            && spares.len() < *wanted
+        {
+            notes.push(format!("There are only {} of {wanted} spare nodes.", spares.len()));
+        }
+        if let LayoutGoal::Grow { spares: wanted } = goal
             && !spares.is_empty()
         {
             let reason = match self.new_names.first() {

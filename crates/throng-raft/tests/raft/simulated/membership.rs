@@ -139,6 +139,7 @@ async fn z12_a_removed_first_voter_deletes_its_files_and_never_begins_a_store() 
     nodes
         .until("its files are gone", |_| disk.files().keys().all(|file| file.ends_with("voters-changed")))
         .await;
+    assert_eq!(nodes.store("a").current_location(), "store on b");
     assert_eq!(count(&nodes.store("a")).await, 10);
 
     nodes.crash_all().await;
