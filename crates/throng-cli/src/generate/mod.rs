@@ -25,7 +25,7 @@ const ACCOUNTS_LIBRARIES: [(&str, &str); 5] = [
     ("argon2", r#""0.6""#),
     (
         "lettre",
-        r#"{ version = "0.11", default-features = false, features = ["aws-lc-rs", "builder", "rustls-native-certs", "smtp-transport", "tokio1-rustls"] }"#,
+        r#"{ version = "0.11.27", default-features = false, features = ["aws-lc-rs", "builder", "rustls-native-certs", "smtp-transport", "tokio1-rustls"] }"#,
     ),
     ("percent-encoding", r#""2.3""#),
     ("sha2", r#"{ version = "0.11", default-features = false }"#),
