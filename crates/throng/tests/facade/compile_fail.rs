@@ -132,13 +132,19 @@ fn libraries(command: &[&str], target: &Path, names: &[&str]) -> io::Result<Vec<
     let output = cargo.arg("--target-dir").arg(target).stderr(Stdio::inherit()).output()?;
     assert!(output.status.success(), "{cargo:?} has failed");
     let mut arguments = vec![format!("-Ldependency={}", target.join("debug/deps").display())];
+    let mut builds = Vec::new();
     for line in String::from_utf8_lossy(&output.stdout).lines() {
         let artifact: serde_json::Value = serde_json::from_str(line)?;
         let name = artifact["target"]["name"].as_str().unwrap_or_default();
         let file = artifact["filenames"][0].as_str().unwrap_or_default();
         if names.contains(&name) && (file.ends_with(".rmeta") || file.ends_with(".rlib")) {
-            arguments.push(format!("--extern={name}={file}"));
+            builds.push((name.to_owned(), artifact["features"].as_array().map(Vec::len), file.to_owned()));
         }
+    }
+    for name in names {
+        // Procedural macros have builds of their own, with fewer features.
+        let fullest = builds.iter().filter(|(built, ..)| built == name).max();
+        arguments.extend(fullest.map(|(.., file)| format!("--extern={name}={file}")));
     }
     Ok(arguments)
 }

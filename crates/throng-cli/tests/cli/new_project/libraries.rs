@@ -22,6 +22,7 @@ struct Library {
     name: String,
     version: String,
     file: PathBuf,
+    features: usize,
 }
 
 impl Libraries {
@@ -57,13 +58,14 @@ impl Libraries {
         fs::write(path, format!("{package}[workspace]\n\n[profile.dev]\ndebug = false\n")).unwrap();
     }
 
-    /// The one library of this name whose version begins with these numbers.
+    /// The library of this name whose version begins with these numbers.
+    ///
+    /// Procedural macros have builds of their own, with fewer features.
     fn find(&self, name: &str, version: Option<&str>) -> &Library {
         let prefix = version.map(|version| format!("{version}.")).unwrap_or_default();
         let fits = |it: &&Library| it.name == name && format!("{}.", it.version).starts_with(&prefix);
-        let found = Vec::from_iter(self.0.iter().filter(fits));
-        assert_eq!(found.len(), 1, "the workspace has to build {name} {prefix}* exactly once");
-        found[0]
+        let found = self.0.iter().filter(fits).max_by_key(|library| library.features);
+        found.unwrap_or_else(|| panic!("the workspace has to build {name} {prefix}*"))
     }
 }
 
@@ -74,6 +76,7 @@ impl Library {
         Some(Library {
             name: message["target"]["name"].as_str()?.to_owned(),
             version: message["package_id"].as_str()?.rsplit(['#', '@']).next()?.to_owned(),
+            features: message["features"].as_array()?.len(),
             file: message["filenames"][0].as_str().filter(|file| file.ends_with(".rlib"))?.into(),
         })
     }
