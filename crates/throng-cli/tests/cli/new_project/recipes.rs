@@ -19,7 +19,8 @@ use crate::new_project::{
 };
 
 /// The page, a text of the recipe, and what it needs. Only the syntax of these recipes is checked.
-const NOT_RUN: [(&str, &str, &str); 4] = [
+const NOT_RUN: [(&str, &str, &str); 5] = [
+    ("grow.md", "last.backup", "a program for PostgreSQL, as in `release-check --only growth`"),
     ("README.md", "systemctl enable", "systemd"),
     ("deployment.md", "systemctl restart", "systemd"),
     ("deployment.md", "-- throng store backup -", "Kubernetes"),
@@ -160,7 +161,8 @@ impl Operator {
         self.start(&[2, 3], THREE_VOTERS);
         self.wait_until_listed(2);
         self.wait_until_listed(3);
-        self.run("replicated-store.md", "store voters");
+        assert_has(&self.run("grow.md", "store grow"), &["the store has grown"]);
+        assert_has(&self.run("grow.md", "auto-replace"), &["Spares: none"]);
         self.run("replicated-store.md", "status --check");
         self.nodes.remove(&1).unwrap().finish();
         self.post("during the deploy");
@@ -200,7 +202,9 @@ impl Operator {
         self.post("before the replacement");
         self.start(&[4], "shop-1,shop-2,shop-4");
         self.wait_until_listed(4);
-        assert_has(&self.run("repair.md", "store replace"), &["the voters are now shop-1, shop-2, shop-4"]);
+        let decommission =
+            self.recipes.take("grow.md", "store decommission").with("shop-4 shop-5 shop-6", "shop-3");
+        assert_has(&self.run_script(&decommission.script), &["from shop-3 to shop-4", "can stop now"]);
         // The majority now needs the new voter.
         self.lose(2);
         self.post("after the replacement");
