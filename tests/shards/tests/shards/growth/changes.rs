@@ -31,7 +31,7 @@ async fn z13_z14_one_node_becomes_three_six_and_three_and_no_call_fails() {
 
 /// CockroachDB #18029 and #35156: a decommission without a destination, and two at once.
 #[tokio::test(start_paused = true)]
-async fn z14_z16_a_change_that_cannot_end_is_refused() {
+async fn z16_a_change_that_cannot_end_is_refused() {
     let mut nodes = Nodes::grown("abc").await;
     nodes.options.eligible = false;
     nodes.start("d").await;

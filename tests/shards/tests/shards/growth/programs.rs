@@ -110,6 +110,8 @@ async fn answer_input(bank: &Bank) {
         }
     });
     eventually("the node is ready", || readiness::failing(bank.store.node()).is_empty()).await;
+    // A store in PostgreSQL is ready before the accounts have started.
+    until("the accounts answer", async || bank.annotate(0, String::new()).await.is_ok()).await;
     println!("serving");
     while let Some(line) = lines.recv().await {
         match line.parse() {
