@@ -19,7 +19,11 @@ use crate::new_project::{
 };
 
 /// The page, a text of the recipe, and what it needs. Only the syntax of these recipes is checked.
-const NOT_RUN: [(&str, &str, &str); 5] = [
+const NOT_RUN: [(&str, &str, &str); 9] = [
+    ("backups.md", "store keygen", "a project of `--app`"),
+    ("backups.md", "store points", "the backups of yesterday"),
+    ("backups.md", "store undo", "the backups of an earlier time"),
+    ("backups.md", "duckdb", "DuckDB"),
     ("grow.md", "last.backup", "a program for PostgreSQL, as in `release-check --only growth`"),
     ("README.md", "systemctl enable", "systemd"),
     ("deployment.md", "systemctl restart", "systemd"),
