@@ -29,7 +29,10 @@ pub async fn open_alone(tool: &Node, path: &Path) -> Result<Option<Store>, Box<d
     let read = folder.clone().run(move || Files::open(&folder).inspect(Files::release));
     let log = read.await.ok_or(OpenStoreError::ShuttingDown)??.log;
     let identity = log.identity();
-    let Some(founding) = identity.founding.filter(|_| !log.is_blank()) else {
+    if log.is_blank() {
+        return Ok(None);
+    }
+    let Some(founding) = identity.founding else {
         return Ok(None);
     };
     // The cluster is never started, so the voter reaches no other node. Without a secret, it would need the
