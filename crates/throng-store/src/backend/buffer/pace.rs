@@ -7,6 +7,8 @@ pub(super) const PAGE_BYTES: usize = 4096;
 const BUFFER_BYTES_MIN: usize = 16 << 10;
 /// A start applies the log again, so its length is limited even if it overwrites few keys.
 const LOGGED_FACTOR: usize = 2;
+/// Large rows share no pages, so they gain little from waiting. They may fill this share of the buffer.
+const LARGE_SHARE: usize = 8;
 /// A checkpoint may need this share of the free space, because it frees the old pages only at its end.
 const FREE_SHARE: u64 = 4;
 /// Checkpoints of this many rows a second cost little. Under more load they wait, and share more pages.
@@ -42,7 +44,9 @@ impl Pace {
     /// `progress` is the share of its rows that the running checkpoint has written. The room grows with it,
     /// so the writer waits often and briefly.
     pub(super) fn has_room(&self, active: &Layer, progress: f64) -> bool {
-        let memory = active.bytes.max(active.logged_bytes / LOGGED_FACTOR) as f64;
+        let memory =
+            active.bytes.max(active.logged_bytes / LOGGED_FACTOR).max(active.large_bytes * LARGE_SHARE)
+                as f64;
         let disk = (active.logged_bytes + active.bytes + active.rows() * PAGE_BYTES) as f64;
         let share = HEAD_START + (1.0 - HEAD_START) * progress;
         memory <= share * self.bytes_max as f64 && disk <= share * (self.free_bytes / FREE_SHARE) as f64
@@ -61,6 +65,16 @@ mod tests {
         };
         assert_eq!([0, 100, 5_000, 90_000].map(|rows| seconds(rows, 0)), [None, Some(1), Some(3), Some(10)]);
         assert_eq!(seconds(90_000, 2_000_000), Some(1));
+    }
+
+    #[test]
+    fn u71_large_rows_fill_only_a_share_of_the_buffer() {
+        let pace = Pace::new(64 << 20);
+        let mut active = Layer::default();
+        active.bytes = 9 << 20;
+        assert!(pace.has_room(&active, 1.0));
+        active.large_bytes = active.bytes;
+        assert!(!pace.has_room(&active, 1.0));
     }
 
     #[test]

@@ -9,12 +9,15 @@ use crate::backend::format::TableId;
 
 /// What a row takes in memory besides its key and value.
 const ROW_BYTES: usize = 144;
+const LARGE_ROW_BYTES: usize = 128 << 10;
 
 #[derive(Clone, Default)]
 pub(in crate::backend) struct Layer {
     maps: [RedBlackTreeMapSync<Vec<u8>, Slot>; TableId::ALL.len()],
     /// The memory of its rows.
     pub(in crate::backend) bytes: usize,
+    /// The part of `bytes` in rows of many pages, such as the chunks of files.
+    pub(in crate::backend) large_bytes: usize,
     /// The size of all changes, also of those that were overwritten. The log has about as much.
     pub(in crate::backend) logged_bytes: usize,
     /// Whether it removes all rows of the data below it.
@@ -34,8 +37,10 @@ impl Layer {
         let map = &mut self.maps[table as usize];
         self.logged_bytes += slot.bytes(&key) - ROW_BYTES;
         self.bytes -= replaced_bytes;
+        self.large_bytes -= if_large(replaced_bytes);
         if slot.value.is_some() || !slot.is_new {
             self.bytes += slot.bytes(&key);
+            self.large_bytes += if_large(slot.bytes(&key));
             map.insert_mut(key, slot);
         } else if replaced_bytes > 0 {
             // A row that comes and goes between two checkpoints never reaches the tree.
@@ -47,7 +52,10 @@ impl Layer {
         self.clears_data = true;
         for table in TableId::DATA {
             let map = std::mem::take(&mut self.maps[table as usize]);
-            self.bytes -= map.iter().map(|(key, slot)| slot.bytes(key)).sum::<usize>();
+            for (key, slot) in &map {
+                self.bytes -= slot.bytes(key);
+                self.large_bytes -= if_large(slot.bytes(key));
+            }
         }
     }
 
@@ -79,6 +87,7 @@ impl Layer {
                     None => table.remove(&**key)?,
                 };
                 self.bytes -= slot.bytes(key);
+                self.large_bytes -= if_large(slot.bytes(key));
                 written += 1;
             }
             if written < all.size() {
@@ -104,6 +113,10 @@ impl Layer {
     pub(in crate::backend) fn rows(&self) -> usize {
         self.maps.iter().map(RedBlackTreeMapSync::size).sum()
     }
+}
+
+fn if_large(row_bytes: usize) -> usize {
+    if row_bytes >= LARGE_ROW_BYTES { row_bytes } else { 0 }
 }
 
 impl Slot {
