@@ -16,6 +16,8 @@ const DISK_BYTES_PER_SECOND: f64 = 2e6;
 const DISK_TICK: Duration = Duration::from_millis(5);
 const NOTE_BYTES: usize = 12_000;
 const ACCOUNTS: u64 = 400;
+const FIRST_RATE: f64 = 45.0;
+const RATE_STEP: f64 = 5.0;
 const WINDOW: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Default)]
@@ -32,9 +34,7 @@ async fn z13_a_store_with_half_as_many_calls_again_as_it_can_take_grows_and_then
     let disks = Vec::from_iter(names("abcdef").iter().map(|name| nodes.cluster.disk(name)));
     let banks = nodes.banks();
     let scenario = async {
-        let flood_began = Instant::now();
-        let flood = offer(&banks, DISK_BYTES_PER_SECOND / NOTE_BYTES as f64, sleep(2 * WINDOW)).await;
-        let rate = 1.5 * f64::from(flood.answered) / flood_began.elapsed().as_secs_f64();
+        let rate = 1.5 * capacity(&banks).await;
         let before = offer(&banks, rate, sleep(WINDOW)).await;
         assert!(before.refused > 0, "{before:?}");
         let began = Instant::now();
@@ -54,6 +54,16 @@ async fn z13_a_store_with_half_as_many_calls_again_as_it_can_take_grows_and_then
         () = scenario => {}
     }
     nodes.audit().await;
+}
+
+/// The highest rate of which nothing is refused. A flood would understate it.
+async fn capacity(banks: &[Bank]) -> f64 {
+    let mut rate = FIRST_RATE;
+    while offer(banks, rate + RATE_STEP, sleep(2 * WINDOW)).await.refused == 0 {
+        rate += RATE_STEP;
+    }
+    assert!(rate > FIRST_RATE, "the search has to begin below the capacity");
+    rate
 }
 
 /// Makes each sync wait for the bytes that were written before it.
