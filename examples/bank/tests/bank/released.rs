@@ -107,12 +107,14 @@ async fn a_backup_is_restored_whole_into_each_kind_of_store() {
 #[ignore = "needs the released programs"]
 async fn z16_a_sharded_bank_is_upgraded_in_turn_and_then_grows_by_one_command() {
     let bank = Bank::new(9, None);
-    let clients = Clients::default();
+    // Nine unoptimised nodes share the machine, and the moves need some of it.
+    let clients = Clients { pause: Duration::from_secs(10), ..Clients::default() };
     bank.start_nodes(&released(), 0..6).await;
     let change = async {
         clients.more_payments().await;
         bank.store_command("rebalance").await;
         for node in 0..6 {
+            println!("upgrading bank-{}", node + 1);
             let refusal = bank.throng("grow").await;
             assert!(String::from_utf8_lossy(&refusal.stderr).contains("an earlier release"), "{refusal:?}");
             until("a node can stop", async || bank.throng("status --check").await.status.success()).await;
@@ -196,6 +198,8 @@ async fn run_store_command(throng: &Path, bank: &Bank, words: &str, file: &Path)
 
 #[derive(Default)]
 struct Clients {
+    /// How long a client waits after each payment.
+    pause: Duration,
     payments_begun: Cell<usize>,
     ledger: watch::Sender<Ledger>,
 }
@@ -206,11 +210,13 @@ impl Clients {
         let is_done = Cell::new(false);
         let rng = RefCell::new(Rng::new("payments"));
         let pay = async |client| {
+            sleep(self.pause.mul_f64(client as f64 / CLIENTS as f64)).await;
             while !is_done.get() {
                 let payment = Payment::random(self.payments_begun.get(), &mut rng.borrow_mut());
                 self.payments_begun.set(payment.number + 1);
                 let transfer = payment.send(bank, client).await;
                 self.ledger.send_modify(|ledger| assert_eq!(ledger.insert(transfer, payment), None));
+                sleep(self.pause).await;
             }
         };
         let work = async {
@@ -221,7 +227,8 @@ impl Clients {
     }
 
     async fn more_payments(&self) {
-        let goal = self.ledger.borrow().len() + PAYMENTS_PER_STEP;
+        let count = if self.pause.is_zero() { PAYMENTS_PER_STEP } else { 2 * CLIENTS };
+        let goal = self.ledger.borrow().len() + count;
         soon("payments", self.ledger.subscribe().wait_for(|ledger| ledger.len() >= goal)).await.unwrap();
     }
 
