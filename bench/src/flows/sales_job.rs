@@ -82,7 +82,7 @@ fn run_side(side: &str, folder: &Path) -> Result<(f64, String), String> {
 pub(super) fn measure(is_flow: bool, folder: &Path) -> Result<f64, Box<dyn Error>> {
     let (zone, input, began) = (TimeZone::get("Europe/Berlin")?, folder.join("in"), Instant::now());
     if is_flow {
-        let pipeline = report::pipeline(input.into(), zone, folder, &Arc::default());
+        let pipeline = report::pipeline(input.into(), zone, None, folder, &Arc::default());
         tokio::runtime::Runtime::new()?.block_on(async { pipeline.run(&Node::new("bench")).await })?;
     } else {
         write_revenue(sum_up(&input, &zone)?, &folder.join(REVENUE_FILE))?;
@@ -94,7 +94,7 @@ pub(super) fn measure(is_flow: bool, folder: &Path) -> Result<f64, Box<dyn Error
 fn sum_up(folder: &Path, zone: &TimeZone) -> Result<Totals, Box<dyn Error>> {
     let mut totals = Totals::default();
     let mut add = |row: Option<Row>| {
-        if let Some(sale) = row.and_then(|row| row.check(zone).ok()) {
+        if let Some(sale) = row.and_then(|row| row.check(zone, None).ok()) {
             let total = totals.entry((zone.to_datetime(sale.at).date(), sale.shop)).or_default();
             *total = (total.0 + 1, total.1 + sale.cents);
         }

@@ -60,6 +60,8 @@ pub use jiff;
 
 #[cfg(feature = "csv")]
 pub use crate::file::CsvOutput;
+#[cfg(feature = "time-zones")]
+pub use crate::file::{DateOrder, RecordTime, RecordTimeError};
 pub use crate::{
     ack::{AckHandle, AckOutcome},
     broker::{BrokerError, Delivery, MessageProperty, Outgoing, Publisher},

@@ -18,7 +18,7 @@ use sales::{
 };
 use throng::{
     Node,
-    flow::{FileCounts, Files, jiff::tz::TimeZone},
+    flow::{DateOrder, FileCounts, Files, jiff::tz::TimeZone},
 };
 use tokio::time::sleep;
 
@@ -41,6 +41,12 @@ struct Arguments {
     /// The time zone of the days, and of times without an offset
     #[arg(long, default_value = "Europe/Berlin", value_parser = TimeZone::get)]
     zone: TimeZone,
+    /// Read 03/04/2026 as the third of April
+    #[arg(long, conflicts_with = "month_first")]
+    day_first: bool,
+    /// Read 03/04/2026 as the fourth of March
+    #[arg(long)]
+    month_first: bool,
     /// The folder for both files
     #[arg(long, default_value = ".")]
     output: PathBuf,
@@ -74,8 +80,9 @@ async fn run(arguments: Arguments) -> Result<(), Box<dyn Error>> {
     let (files, output) = (input_files(&arguments)?, &arguments.output);
     fs::create_dir_all(output).map_err(|error| format!("cannot create {output:?}: {error}"))?;
     let (node, counts) = (Node::new("sales"), Arc::<Counts>::default());
+    let order = date_order(&arguments);
     tokio::select! {
-        result = report::pipeline(files, arguments.zone, output, &counts).run(&node) => result?,
+        result = report::pipeline(files, arguments.zone, order, output, &counts).run(&node) => result?,
         _ = tokio::signal::ctrl_c() => return Err("interrupted; no file was written".into()),
         () = show_progress(&counts) => {}
     }
@@ -92,6 +99,13 @@ async fn run(arguments: Arguments) -> Result<(), Box<dyn Error>> {
         return Err(format!("all rows were rejected; {REJECTED_FILE} has the reasons").into());
     }
     Ok(())
+}
+
+fn date_order(arguments: &Arguments) -> Option<DateOrder> {
+    if arguments.day_first {
+        return Some(DateOrder::DayFirst);
+    }
+    arguments.month_first.then_some(DateOrder::MonthFirst)
 }
 
 fn input_files(arguments: &Arguments) -> Result<Files, Box<dyn Error>> {

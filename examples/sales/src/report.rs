@@ -10,7 +10,7 @@ use std::{
 
 use serde::Serialize;
 use throng::flow::{
-    CsvOutput, FileProgress, Files, Flow, Pipeline, Window, WindowResult,
+    CsvOutput, DateOrder, FileProgress, Files, Flow, Pipeline, Window, WindowResult,
     jiff::{Timestamp, civil::Date, tz::TimeZone},
 };
 
@@ -49,14 +49,20 @@ struct Revenue {
 }
 
 /// Describes the job. It writes both files into the folder `output`.
-pub fn pipeline(files: Files, zone: TimeZone, output: &Path, counts: &Arc<Counts>) -> Pipeline {
+pub fn pipeline(
+    files: Files,
+    zone: TimeZone,
+    order: Option<DateOrder>,
+    output: &Path,
+    counts: &Arc<Counts>,
+) -> Pipeline {
     let (row_zone, day_zone, written, rejected) =
         (zone.clone(), zone.clone(), counts.clone(), counts.clone());
     let revenue_file = CsvOutput::new(output.join(REVENUE_FILE)).header(["day", "shop", "sales", "revenue"]);
     let rejected_file =
         CsvOutput::new(output.join(REJECTED_FILE)).header(["file", "line", "step", "rows", "reason", "row"]);
     Flow::<Row>::records(files.progress(&counts.read))
-        .try_map(move |row| row.check(&row_zone))
+        .try_map(move |row| row.check(&row_zone, order))
         .label("check")
         .key_by(|sale| sale.shop.clone())
         .window(Window::days(zone, |sale: &Sale| sale.at))

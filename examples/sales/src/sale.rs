@@ -1,10 +1,14 @@
 //! One row of the input.
 
-use std::fmt;
+use serde::Deserialize;
+use throng::flow::{
+    DateOrder, RecordTime, RecordTimeError,
+    jiff::{Timestamp, tz::TimeZone},
+};
+use unicode_normalization::UnicodeNormalization;
 
-use serde::{Deserialize, Deserializer, de};
-use throng::flow::jiff::{Timestamp, civil::DateTime, tz::TimeZone};
-
+/// NUL, a soft hyphen, a space without width, marks of direction, a word joiner and a byte order mark.
+const INVISIBLE: [char; 7] = ['\0', '\u{ad}', '\u{200b}', '\u{200e}', '\u{200f}', '\u{2060}', '\u{feff}'];
 /// Larger amounts are mistakes, and would lose their cents in a float.
 const AMOUNT_MAX: f64 = 1e12;
 
@@ -12,7 +16,7 @@ const AMOUNT_MAX: f64 = 1e12;
 #[derive(Debug, Deserialize)]
 pub struct Row {
     shop: String,
-    sold_at: Time,
+    sold_at: RecordTime,
     amount: f64,
 }
 
@@ -27,53 +31,36 @@ pub struct Sale {
     pub cents: i64,
 }
 
-#[derive(Debug)]
-enum Time {
-    WithOffset(Timestamp),
-    Local(DateTime),
-}
-
-struct TimeVisitor;
-
 impl Row {
     /// Checks the row. A time without an offset is one of `zone`.
     ///
     /// # Errors
     ///
-    /// The shop is missing, or the amount or the time is out of range.
-    pub fn check(mut self, zone: &TimeZone) -> Result<Sale, String> {
-        if self.shop.trim().len() < self.shop.len() {
-            self.shop = self.shop.trim().to_owned();
-        }
-        if self.shop.is_empty() {
+    /// The shop is missing, the amount is out of range, or the date needs another `order`.
+    pub fn check(self, zone: &TimeZone, order: Option<DateOrder>) -> Result<Sale, String> {
+        let shop = normalised(self.shop);
+        if shop.is_empty() {
             return Err("the shop is missing".into());
         }
         if !(-AMOUNT_MAX..=AMOUNT_MAX).contains(&self.amount) {
             return Err(format!("the amount {} is out of range", self.amount));
         }
-        let at = match self.sold_at {
-            Time::WithOffset(at) => at,
-            Time::Local(time) => zone.to_timestamp(time).map_err(|error| error.to_string())?,
-        };
-        Ok(Sale { shop: self.shop, at, cents: (self.amount * 100.0).round() as i64 })
+        let at = self.sold_at.to_timestamp(zone, order).map_err(|error| match error {
+            RecordTimeError::Ambiguous => {
+                "cannot tell the order of day and month; use --day-first or --month-first".to_owned()
+            }
+            other => other.to_string(),
+        })?;
+        Ok(Sale { shop, at, cents: (self.amount * 100.0).round() as i64 })
     }
 }
 
-impl<'de> Deserialize<'de> for Time {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_str(TimeVisitor)
+/// Makes names equal that look the same: with composed accents, and one plain space between words.
+fn normalised(name: String) -> String {
+    let is_plain = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_graphic());
+    if name.split(' ').all(is_plain) {
+        return name;
     }
-}
-
-impl de::Visitor<'_> for TimeVisitor {
-    type Value = Time;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a time such as 2026-03-29T14:30:00+02:00")
-    }
-
-    fn visit_str<E: de::Error>(self, text: &str) -> Result<Time, E> {
-        let time = text.parse().map(Time::WithOffset).or_else(|_| text.parse().map(Time::Local));
-        time.map_err(|_| E::custom("it is not a time such as 2026-03-29T14:30:00+02:00 or 2026-03-29 14:30"))
-    }
+    let composed = String::from_iter(name.chars().filter(|letter| !INVISIBLE.contains(letter)).nfc());
+    Vec::from_iter(composed.split_whitespace()).join(" ")
 }

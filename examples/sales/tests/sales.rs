@@ -97,6 +97,34 @@ fn days_are_local_and_rejected_rows_have_their_file_line_and_reason() {
     );
 }
 
+#[test]
+fn i3_dates_of_spreadsheets_and_quoted_amounts_give_the_result_of_a_clean_file() {
+    let folder = Folder::new("dates");
+    let times = ["14.03.2026 10:30:00", "2026/03/14 10:30:00", "14 Mar 2026 10:30:00", "03/04/2026"];
+    let rows = times.map(|time| format!("Lyon,{time},1\n")).concat();
+    fs::write(folder.0.join("in/a.csv"), format!("shop,sold_at,amount\n{rows}")).unwrap();
+    let quoted = r#"{"shop": "Lyon", "sold_at": "2026-03-14 10:30", "amount": "19.99"}"#;
+    fs::write(folder.0.join("in/b.jsonl"), quoted).unwrap();
+    let march = "day,shop,sales,revenue\n2026-03-14,Lyon,4,22.99\n";
+
+    assert_eq!(counts(&folder.run("in")), [5, 2, 1, 4, 1]);
+    assert_eq!(folder.read("revenue.csv"), march);
+    assert!(folder.read("rejected.csv").contains("--day-first or --month-first"));
+
+    assert_eq!(counts(&folder.run("in --day-first")), [5, 2, 2, 5, 0]);
+    assert_eq!(folder.read("revenue.csv"), format!("{march}2026-04-03,Lyon,1,1.00\n"));
+}
+
+#[test]
+fn names_that_look_the_same_are_one_shop() {
+    let folder = Folder::new("names");
+    let names = ["Le Caf\u{e9}", "Le Cafe\u{301}", "Le\u{a0}Caf\u{e9}", "Le  Caf\u{e9}\u{200b}"];
+    let rows = names.map(|name| format!("{name},2026-03-14 10:30,1\n")).concat();
+    fs::write(folder.0.join("in/a.csv"), format!("shop,sold_at,amount\n{rows}")).unwrap();
+    assert_eq!(counts(&folder.run("in")), [4, 1, 1, 4, 0]);
+    assert_eq!(folder.read("revenue.csv"), "day,shop,sales,revenue\n2026-03-14,Le Caf\u{e9},4,4.00\n");
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 #[ignore = "needs 1 GB of disk and an optimized build"]

@@ -6,6 +6,7 @@ use throng_runtime::Exit;
 use super::{
     decoding::Fallback,
     lines::{BYTE_ORDER_MARK, first_line},
+    quoted_numbers,
     records::{NOT_UTF8, Parsed, fatal, record_error, too_long},
 };
 use crate::tag::Distance;
@@ -31,11 +32,12 @@ pub(super) struct Lines {
     chunk: Vec<u8>,
     next: Distance,
     fallback: Fallback,
+    decimal_mark: Option<char>,
 }
 
 impl Lines {
-    pub(super) fn new(chunk: Vec<u8>, fallback: Fallback) -> Self {
-        Self { chunk, next: Distance::default(), fallback }
+    pub(super) fn new(chunk: Vec<u8>, fallback: Fallback, decimal_mark: Option<char>) -> Self {
+        Self { chunk, next: Distance::default(), fallback, decimal_mark }
     }
 
     pub(super) fn parse_next<T: DeserializeOwned>(&mut self, bytes_max: usize) -> Option<Parsed<T>> {
@@ -54,7 +56,10 @@ impl Lines {
     fn parse<T: DeserializeOwned>(&self, line: &[u8]) -> Result<Option<T>, Exit> {
         let text = self.fallback.decode(line).map_err(|_| record_error(NOT_UTF8, line))?;
         // This is faster, because the strings need no second check for UTF-8.
-        let parsed = serde_json::from_str(&text).map(Some).or_else(|_| parse_line(text.as_bytes()));
+        let parsed = serde_json::from_str(&text).map(Some).or_else(|_| {
+            let unquoted = quoted_numbers::unquote::<T>(&text, self.decimal_mark)?;
+            parse_line(unquoted.as_bytes())
+        });
         parsed.map_err(|error| match line.trim_ascii_end() {
             // The other lines of such a file might pass for records.
             b"[" | b"{" => fatal("the file is indented JSON, not JSON Lines; write each value on one line"),

@@ -16,6 +16,8 @@ mod decoding;
 pub(crate) mod json_lines;
 mod lines;
 mod listing;
+#[cfg(feature = "json")]
+mod numbers;
 mod opening;
 #[cfg(feature = "json")]
 mod output;
@@ -25,8 +27,12 @@ mod partial_file;
 mod patterns;
 mod progress;
 #[cfg(feature = "json")]
+mod quoted_numbers;
+#[cfg(feature = "json")]
 mod records;
 mod text;
+#[cfg(feature = "time-zones")]
+mod time;
 mod unpacking;
 mod words;
 
@@ -35,6 +41,8 @@ use std::path::{Path, PathBuf};
 #[cfg(feature = "csv")]
 pub use self::csv::CsvOutput;
 use self::decoding::Fallback;
+#[cfg(feature = "time-zones")]
+pub use self::time::{DateOrder, RecordTime, RecordTimeError};
 pub use self::{
     progress::{FileCounts, FileProgress},
     text::{Text, TextFile},

@@ -127,9 +127,15 @@ impl<T: Item + DeserializeOwned> Flow<T, Finite> {
     ) -> Self {
         let (fallback, bytes_max, progress) =
             (files.fallback, files.record_bytes_max, files.progress.clone());
+        #[cfg(feature = "csv")]
+        let decimal_mark = files.csv.decimal_mark;
+        #[cfg(not(feature = "csv"))]
+        let decimal_mark = None;
         chunks_of(files, CHUNK_BYTES, framing_of).expand(info, move |chunk| {
             let mut records = match chunk {
-                RecordChunk::JsonLines(bytes) => Records::JsonLines(Lines::new(bytes, fallback)),
+                RecordChunk::JsonLines(bytes) => {
+                    Records::JsonLines(Lines::new(bytes, fallback, decimal_mark))
+                }
                 #[cfg(feature = "csv")]
                 RecordChunk::Csv(chunk) => Records::Csv(Box::new(Rows::new(chunk))),
             };

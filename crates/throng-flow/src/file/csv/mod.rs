@@ -7,7 +7,6 @@ mod decimal_marks;
 mod fields;
 mod framing;
 mod header;
-mod numbers;
 mod parsing;
 mod quotes;
 mod rows;
@@ -28,7 +27,7 @@ use super::Files;
 pub(super) struct CsvOptions {
     delimiter: Option<char>,
     header: HeaderPlace,
-    decimal_mark: Option<char>,
+    pub(super) decimal_mark: Option<char>,
     ignores_quotes: bool,
 }
 
@@ -69,7 +68,7 @@ impl Files {
     }
 
     /// Says whether `','` or `'.'` begins the fraction of a number. Without it, an ambiguous number such as
-    /// `1,234` fails its row.
+    /// `1,234` fails its row. It also applies to the numbers that JSON Lines have in quotes.
     pub fn decimal_mark(mut self, mark: char) -> Self {
         self.csv.decimal_mark = Some(mark);
         self

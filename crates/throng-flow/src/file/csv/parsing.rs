@@ -12,12 +12,12 @@ use throng_runtime::Exit;
 
 use super::{
     header::{Layout, decode_cell, normalized},
-    numbers::{Number, needs_decimal_comma, read_number},
     quotes::{RawCell, STRAY_QUOTE, raw_cells},
     traced::{Traced, WholeRow},
 };
 use crate::file::{
     lines::BYTE_ORDER_MARK,
+    numbers::{Number, needs_decimal_comma, read_number},
     records::{NOT_UTF8, fatal, record_error},
 };
 

@@ -24,6 +24,7 @@ pub(super) fn read_number(text: &str, decimal_mark: Option<char>) -> Option<Numb
 }
 
 /// Whether the text is a number only if the comma is the decimal mark, as `12,5` and `1.234.567` are.
+#[cfg(feature = "csv")]
 pub(super) fn needs_decimal_comma(text: &str) -> bool {
     let (_, digits) = split_sign(text);
     plain(digits, '.').is_none() && plain(digits, ',').is_some()
