@@ -26,7 +26,8 @@ use super::{
 
 /// A writer may have to wait for a part, which takes some tens of milliseconds.
 const PART_BYTES_MAX: usize = 4 << 20;
-/// The pages are synced on the way, because one long sync would also delay those of the log.
+/// The pages that have left redb's cache are synced on the way, because one long sync would also delay those
+/// of the log. The last part still writes up to half of that cache.
 const PARTS_PER_SYNC: usize = 4;
 
 #[derive(Debug)]
@@ -158,6 +159,11 @@ impl<'a> Buffered<'a> {
             return Ok(true);
         }
         self.write_part(&mut has_failed)
+    }
+
+    pub(super) fn has_finished_checkpoint(self) -> bool {
+        let state = self.state();
+        state.begun > u64::from(state.running.is_some())
     }
 
     /// Makes all changes durable in the tree. The caller admits no writer meanwhile.

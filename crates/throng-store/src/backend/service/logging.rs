@@ -48,7 +48,10 @@ impl Service {
         match self.with_buffer(|buffer| buffer.continue_checkpoint(id)) {
             Ok(false) => Ok(false),
             Ok(true) => {
-                *self.checkpoint_failure.lock() = None;
+                // A writer's failure may have replaced the buffer to which `id` belonged.
+                if self.with_buffer(|buffer| Ok(buffer.has_finished_checkpoint())).unwrap_or(true) {
+                    *self.checkpoint_failure.lock() = None;
+                }
                 Ok(true)
             }
             Err(Failure::Error(redb::Error::DatabaseClosed)) => Ok(true),
@@ -114,7 +117,8 @@ impl Service {
     fn fail_checkpoint(&self, writer: &mut Writer, failure: Failure) -> StoreError {
         self.recover_or_warn(writer);
         let error = self.error("write", failure);
-        if writer.log.is_some() {
+        // A recovery that has failed too keeps the log's file, and a later one opens it.
+        if writer.log.is_some() || writer.log_file.is_some() {
             self.warn("a checkpoint failed, so the store only reads and deletes; check its disk", &error);
             *self.checkpoint_failure.lock() = Some(error.clone());
         }
@@ -212,7 +216,7 @@ impl Service {
         })
     }
 
-    fn warn(&self, problem: &'static str, error: &StoreError) {
+    pub(super) fn warn(&self, problem: &'static str, error: &StoreError) {
         warn_limited(&self.options.folder.path().to_string_lossy(), problem, error);
     }
 }

@@ -262,7 +262,11 @@ impl Service {
     pub(super) fn scrub(&self, step: Duration) {
         let interval = self.options.scrub_interval;
         let scrubbed = self.connection().map(|connection| attempt(|| connection.scrub(step, interval)));
-        if let Some(Err(_)) = scrubbed {
+        if let Some(Err(failure)) = scrubbed {
+            self.warn(
+                "failed to read the store in the background; check its disk",
+                &self.error("read", failure),
+            );
             self.verify_after_mismatch();
         }
         self.scrub_log(step);
