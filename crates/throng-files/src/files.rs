@@ -3,7 +3,8 @@
 use std::{
     convert::Infallible,
     error::Error,
-    fmt,
+    fmt, io,
+    path::Path,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::SeqCst},
@@ -18,6 +19,7 @@ use throng_web::{
     HttpError,
     axum::{http::HeaderMap, response::Response},
 };
+use tokio::io::AsyncWriteExt;
 
 use crate::{FileError, FileOptions, StoredFile, serve::serve, storage::Storage, sweep, write::write};
 
@@ -136,6 +138,24 @@ impl Files {
             bytes.extend_from_slice(&part);
         }
         Ok(bytes)
+    }
+
+    /// Writes a file to this node's disk, for code that takes a path, such as a pipeline.
+    ///
+    /// # Errors
+    ///
+    /// The path cannot be written, or the error contains a [`FileError`] of [`read`](Self::read).
+    ///
+    /// # Cancel safety
+    ///
+    /// The path may have a part of the file, as after an error.
+    pub async fn copy_to(&self, file: &StoredFile, path: impl AsRef<Path>) -> io::Result<()> {
+        let mut parts = self.stream(file);
+        let mut copy = tokio::fs::File::create(path).await?;
+        while let Some(part) = parts.try_next().await.map_err(io::Error::other)? {
+            copy.write_all(&part).await?;
+        }
+        copy.flush().await
     }
 
     /// Reads a file in parts of up to 1 MiB. The stream has the errors of [`read`](Self::read).
