@@ -55,6 +55,17 @@ pub struct FormErrors {
 }
 
 impl FormErrors {
+    /// Applies a form's rules to a value that came another way, such as JSON or a row of a file.
+    ///
+    /// # Errors
+    ///
+    /// The broken rules. Their `Display` names each field, as for `HttpError::invalid`.
+    pub fn of(value: &impl Validate) -> Result<(), FormErrors> {
+        let mut errors = FormErrors::default();
+        value.validate(&mut errors);
+        if errors.is_empty() { Ok(()) } else { Err(errors) }
+    }
+
     /// Adds an error, unless the field already has an error.
     pub fn add(&mut self, name: &str, message: impl Into<String>) {
         self.messages.entry(self.shape.name_in_page(name)).or_insert_with(|| message.into());
@@ -99,6 +110,17 @@ impl PartialEq for FormErrors {
 }
 
 impl Eq for FormErrors {}
+
+impl fmt::Display for FormErrors {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, (name, message)) in self.iter().enumerate() {
+            let gap = if index == 0 { "" } else { " " };
+            let separator = if name.is_empty() { "" } else { ": " };
+            write!(formatter, "{gap}{name}{separator}{message}")?;
+        }
+        Ok(())
+    }
+}
 
 /// Shows the names only, because a message can quote typed text.
 impl fmt::Debug for FormErrors {

@@ -59,7 +59,14 @@ impl<'a> Field<'a> {
         if name == "id" {
             return self.id(value.to_string());
         }
-        self.attributes.push((name, value.to_string()));
+        let value = value.to_string();
+        // A browser takes each value of these attributes as true.
+        let is_boolean =
+            ["autofocus", "checked", "disabled", "hidden", "inert", "multiple", "readonly", "required"]
+                .contains(&name);
+        if !(is_boolean && value == "false") {
+            self.attributes.push((name, value));
+        }
         self
     }
 
