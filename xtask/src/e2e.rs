@@ -13,8 +13,14 @@ use crate::{
 };
 
 /// The folders whose npm packages the examples and their scripts use.
-const PACKAGES: &[&str] =
-    &["examples/board", "examples/chat/e2e", "examples/delivery", "tests/conformance/e2e", "tests/live"];
+const PACKAGES: &[&str] = &[
+    "examples/board",
+    "examples/chat/e2e",
+    "examples/delivery",
+    "examples/desk",
+    "tests/conformance/e2e",
+    "tests/live",
+];
 
 /// Installs the npm packages of all scripts. Steps share them, so this precedes the first step.
 ///

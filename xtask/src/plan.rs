@@ -123,6 +123,7 @@ pub(crate) enum Example {
     Chat,
     Conformance,
     Delivery,
+    Desk,
     LivePages,
     Orders,
     Trouble,
@@ -140,6 +141,7 @@ impl Example {
             Example::Chat => "chat",
             Example::Conformance => "conformance",
             Example::Delivery => "delivery",
+            Example::Desk => "desk",
             Example::LivePages => "throng-live-tests",
             Example::Orders => "orders",
             Example::Trouble => "trouble",
@@ -165,6 +167,7 @@ impl Example {
                 | Example::Board
                 | Example::Carts
                 | Example::Delivery
+                | Example::Desk
                 | Example::WithElixir
                 | Example::Words
         )

@@ -2,84 +2,13 @@
 // it leaves pictures there.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 
-import { WAIT_TIMEOUT, launch } from "../../chat/e2e/chromium.mjs";
-import { freePort } from "../../chat/e2e/ports.mjs";
+import {
+  PASSWORD, connected, errors, finish, follow, kill, lookAt, press, printed, row, sees, signUp, start, until, url,
+} from "../../desk/e2e/site.mjs";
 
-const PASSWORD = "correct-horse-battery";
 const MARKUP = `<b>7</b> "Quay" & Co`;
-const address = `127.0.0.1:${await freePort()}`;
-const url = `http://${address}`;
-const folder = mkdtempSync(join(tmpdir(), "delivery-pages-"));
-const browser = await launch("--hide-scrollbars");
-const errors = [];
-let program;
-let printed = "";
-
-async function until(what, condition) {
-  const deadline = Date.now() + WAIT_TIMEOUT;
-  for (;;) {
-    const result = await condition();
-    if (result) return result;
-    assert.ok(Date.now() < deadline && program.exitCode === null, `waited in vain for ${what}:\n${printed}`);
-    await sleep(50);
-  }
-}
-
-async function start() {
-  const env = { XDG_RUNTIME_DIR: folder, PORT: new URL(url).port, DELIVERY__WEB__URL: url };
-  program = spawn(resolve(process.env.SERVER), { cwd: folder, env, stdio: ["ignore", "pipe", "inherit"] });
-  program.stdout.on("data", (text) => (printed += text));
-  await until("the start", () => fetch(`${url}/health/ready`).then(({ ok }) => ok, () => false));
-}
-
-async function kill() {
-  if (program.kill("SIGKILL")) await once(program, "exit");
-}
-
-const press = (place, name) => place.getByRole("button", { name }).press("Enter");
-const follow = (page, name) => page.getByRole("link", { name }).press("Enter");
-const sees = (place, text) => place.getByText(text).first().waitFor();
-const connected = (page) => page.locator(".phx-connected").waitFor();
-const row = (page, text) => page.getByRole("listitem").filter({ hasText: text });
-
-/** Checks that the page fits each screen. */
-async function lookAt(page, name) {
-  for (const width of [360, 1100]) {
-    await page.setViewportSize({ width, height: 720 });
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} at ${width}`);
-    for (const colorScheme of process.env.SCREENSHOTS ? ["dark", "light"] : []) {
-      await page.emulateMedia({ colorScheme });
-      const path = join(process.env.SCREENSHOTS, `${name}-${width}-${colorScheme}.png`);
-      await page.screenshot({ path, fullPage: true });
-    }
-  }
-}
-
-async function signUp(email) {
-  const page = await browser.newPage();
-  page.setDefaultTimeout(WAIT_TIMEOUT);
-  page.on("pageerror", (error) => errors.push(error));
-  await page.goto(url);
-  await follow(page, "Sign up");
-  await page.waitForURL(({ pathname }) => pathname === "/sign-up");
-  await page.getByLabel("Email address").fill(email);
-  await press(page, "Send the link");
-  await sees(page, "Check your mail");
-  const [, link] = await until("the link", () => printed.match(`Mail to ${email}[^]*?(http\\S+)\n`));
-  await page.goto(link);
-  await page.getByLabel("Password").fill(PASSWORD);
-  await press(page, "Save and log in");
-  await sees(page, "What would you like?");
-  return page;
-}
 
 async function order(page, dish, street) {
   await page.goto(url);
@@ -96,14 +25,10 @@ async function seesCourierMove(page) {
 }
 
 test("the pages of the delivery service, by keyboard", async (t) => {
-  t.after(async () => {
-    await browser.close();
-    await kill();
-    rmSync(folder, { recursive: true });
-  });
+  t.after(finish);
   await start();
-  const staff = await signUp("ada@example.com");
-  const customer = await signUp("bob@example.com");
+  const staff = await signUp("ada@example.com", "What would you like?");
+  const customer = await signUp("bob@example.com", "What would you like?");
   await follow(staff, "Open orders");
   await connected(staff);
 

@@ -38,6 +38,12 @@ pub(super) fn steps() -> Vec<Step> {
             },
         },
         Step {
+            name: "desk-page",
+            about: "the pages of the help desk in headless Chromium: the inbox, invitations, answers with files, an import, erasure",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts { example: Example::Desk, profile: Profile::Test, scripts: &["pages.mjs"] },
+        },
+        Step {
             name: "orders-page",
             about: "the page of the orders in headless Chromium: the bank stops, a stage is killed, and bad orders become dead letters",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],

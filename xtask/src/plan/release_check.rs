@@ -59,6 +59,7 @@ fn package_steps() -> Vec<Step> {
                         "carts",
                         "chat",
                         "delivery",
+                        "desk",
                         "orders",
                         "sales",
                         "tickets",

@@ -473,6 +473,17 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             ]),
         },
         Step {
+            name: "first-year",
+            about: "the help desk imports 200,000 tickets, loses its disk, grows to three nodes, meets a spike, undoes a migration and erases a tenant",
+            needs: &[Tool::Mailpit, Tool::Node, Tool::Npm],
+            work: Work::Tests(vec![
+                cargo(
+                    "build --workspace --all-features --profile optimized --bin throng --example desk-bad-migration",
+                ),
+                optimized("desk", "first_year::"),
+            ]),
+        },
+        Step {
             name: "all-workloads",
             about: "the chaos run with all workloads at once, for up to 20 minutes",
             needs: &[Tool::Postgres],

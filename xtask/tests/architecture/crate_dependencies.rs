@@ -151,6 +151,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("chat", &["throng"]),
     ("conformance", &["throng"]),
     ("delivery", &["throng"]),
+    ("desk", &["throng"]),
     ("mailer", &["throng"]),
     ("orders", &["throng"]),
     ("sales", &["throng"]),

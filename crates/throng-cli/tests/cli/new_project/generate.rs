@@ -86,13 +86,18 @@ fn each_generator_makes_and_shows_its_edits_in_any_order() {
 }
 
 #[test]
-fn the_accounts_of_the_delivery_example_are_those_of_the_generator() {
-    let folder = Folder::with_project("delivery --app");
-    let steps = Steps::of(&folder.0.join("delivery"), "accounts");
+fn the_accounts_of_the_examples_are_those_of_the_generator() {
+    assert_generated_accounts("delivery");
+    assert_generated_accounts("desk");
+}
+
+fn assert_generated_accounts(example: &str) {
+    let folder = Folder::with_project(&format!("{example} --app"));
+    let steps = Steps::of(&folder.0.join(example), "accounts");
     assert!(steps.created().contains(&"src/accounts/mod.rs"));
     for path in steps.created().into_iter().filter(|path| path.starts_with("src/accounts/")) {
-        let copy = root().join("examples/delivery").join(path);
-        let generated = folder.read(&format!("delivery/{path}"));
+        let copy = root().join("examples").join(example).join(path);
+        let generated = folder.read(&format!("{example}/{path}"));
         if env::var_os("UPDATE").is_some() {
             fs::write(&copy, &generated).unwrap();
         }

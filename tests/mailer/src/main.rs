@@ -1,4 +1,4 @@
-//! A mail campaign as background jobs. Run `cargo run -p mailer -- a`, and likewise `b` and `c`.
+//! One node of `tests/campaign.rs`: it sends a mail campaign as jobs. Its argument is `a`, `b` or `c`.
 
 use std::{env, error::Error, fs, path::Path, time::Duration};
 

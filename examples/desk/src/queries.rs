@@ -1,0 +1,117 @@
+//! The SQL mirror, and the questions that pages ask it. Each query names its organisation or its user.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use throng::mirror::{Mirror, MirrorBuilder, SqlQuery};
+use throng::prelude::*;
+
+use crate::organisation::Organisation;
+use crate::ticket::{COMMENTS, Request, Status, Ticket};
+
+pub(crate) const PAGE_ROWS: usize = 25;
+
+const SCHEMA: &str = "
+    CREATE TABLE tickets (organisation TEXT, number INTEGER, subject TEXT, customer TEXT, status TEXT,
+                          assignee TEXT, is_urgent BOOLEAN, opened_at TEXT, answered_at TEXT);
+    CREATE INDEX tickets_number ON tickets (organisation, number);
+    CREATE INDEX tickets_age ON tickets (organisation, opened_at, number, status, assignee, is_urgent);
+    CREATE INDEX tickets_status ON tickets (organisation, status);
+    CREATE TABLE members (organisation TEXT, organisation_name TEXT, email TEXT, name TEXT);
+    CREATE INDEX members_email ON members (email, organisation);
+    CREATE VIRTUAL TABLE words USING fts5 (number UNINDEXED, scope, text);";
+
+/// The statement of the inbox. Its variants differ in their source of tickets, and in their order.
+macro_rules! inbox {
+    ($tickets:literal, $order:literal) => {
+        concat!(
+            "SELECT t.number, t.subject, t.customer, t.status, t.is_urgent, t.opened_at, m.name AS assignee
+             FROM ",
+            $tickets,
+            " LEFT JOIN members m ON m.organisation = t.organisation AND m.email = t.assignee
+             WHERE t.organisation = ?1 AND (?2 IS NULL OR t.status = ?2)
+               AND (?3 IS NULL OR coalesce(m.email, 'nobody') = ?3) AND (NOT ?4 OR t.is_urgent) ",
+            $order,
+            " LIMIT ?6 OFFSET ?7"
+        )
+    };
+}
+
+/// What the inbox shows. It is the query of the page's URL.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Filter {
+    pub(crate) status: Option<Status>,
+    /// An email address, or `nobody`.
+    pub(crate) assignee: Option<String>,
+    pub(crate) urgent: bool,
+    pub(crate) search: Option<String>,
+    pub(crate) order: Order,
+    /// From 0.
+    pub(crate) page: u16,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Order {
+    #[default]
+    Newest,
+    Oldest,
+    Assignee,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct InboxRow {
+    pub(crate) number: u64,
+    pub(crate) subject: String,
+    pub(crate) customer: String,
+    pub(crate) status: Status,
+    pub(crate) is_urgent: bool,
+    pub(crate) opened_at: Timestamp,
+    pub(crate) assignee: Option<String>,
+}
+
+pub(crate) fn mirror((organisations, tickets): (Durable<Organisation>, Durable<Ticket>)) -> MirrorBuilder {
+    Mirror::builder("desk", SCHEMA)
+        .states(&organisations, |id, organisation, rows| {
+            for (email, member) in &organisation.members {
+                rows.insert("members", (id, &organisation.name, email, &member.name));
+            }
+        })
+        .states(&tickets, |(id, number), ticket, rows| {
+            let Ticket { request, status, assignee, is_urgent, opened_at, answered_at, .. } = ticket;
+            let Request { customer, subject, description } = request;
+            let row = (id, number, subject, customer, status, assignee, is_urgent, opened_at, answered_at);
+            rows.insert("tickets", row);
+            rows.insert("words", (number, id, format!("{number} {subject} {customer} {description}")));
+        })
+        .items(&tickets, &COMMENTS, |(id, number), _, comment, rows| {
+            rows.insert("words", (number, id, &comment.draft.text));
+        })
+}
+
+/// One page of tickets, and one more row if another page follows. A search has its best match first.
+pub(crate) fn inbox(mirror: &Mirror, organisation: &str, filter: &Filter) -> SqlQuery<InboxRow> {
+    let Filter { status, assignee, urgent, search, order, page } = filter;
+    let sql = match order {
+        _ if search.is_some() => inbox!(
+            "words(search_prefix(?5, ?1)) w CROSS JOIN tickets t ON t.number = w.number",
+            "GROUP BY t.number ORDER BY min(w.rank), t.number DESC"
+        ),
+        Order::Newest => inbox!("tickets t", "ORDER BY t.opened_at DESC, t.number DESC"),
+        Order::Oldest => inbox!("tickets t", "ORDER BY t.opened_at, t.number"),
+        Order::Assignee => inbox!("tickets t", "ORDER BY sort_key(m.name) NULLS LAST, t.number DESC"),
+    };
+    let offset = usize::from(*page) * PAGE_ROWS;
+    mirror.query(sql, (organisation, status, assignee, urgent, search, PAGE_ROWS + 1, offset))
+}
+
+pub(crate) fn counts(mirror: &Mirror, organisation: &str) -> SqlQuery<(Status, u64)> {
+    mirror
+        .query("SELECT status, count(*) FROM tickets WHERE organisation = ? GROUP BY status", (organisation,))
+}
+
+/// The ids and names of a user's organisations.
+pub(crate) fn organisations(mirror: &Mirror, email: &str) -> SqlQuery<(String, String)> {
+    let sql = "SELECT organisation, organisation_name FROM members WHERE email = ?
+               ORDER BY sort_key(organisation_name)";
+    mirror.query(sql, (email,))
+}

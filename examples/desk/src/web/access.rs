@@ -1,0 +1,122 @@
+//! The one place that decides who may use an organisation.
+
+use jiff::Timestamp;
+use serde::Deserialize;
+use throng::live::{Flash, LiveView, View};
+use throng::prelude::*;
+use throng::web::axum::extract::{FromRequestParts, Path};
+use throng::web::axum::http::request::Parts;
+use throng::web::axum::response::{IntoResponse, Response};
+use throng::web::{HttpError, IdempotencyKey};
+
+use crate::import::Import;
+use crate::organisation::{DurableOrganisationClient, Member, Organisation, Role};
+use crate::ticket::{DurableTicketClient, Request, Ticket};
+use crate::{Services, accounts::User};
+
+const ROLE_TOO_LOW: &str = "Your role does not allow this.";
+
+/// A member of the organisation that the URL names. To others, that organisation does not exist.
+pub(super) struct Access {
+    pub(super) services: Services,
+    pub(super) id: String,
+    pub(super) organisation: Organisation,
+    pub(super) email: String,
+    user_id: String,
+    pub(super) member: Member,
+}
+
+#[derive(Deserialize)]
+struct OrganisationPath {
+    organisation: String,
+}
+
+impl FromRequestParts<Services> for Access {
+    type Rejection = Response;
+
+    async fn from_request_parts(parts: &mut Parts, services: &Services) -> Result<Access, Response> {
+        let user = User::from_request_parts(parts, services).await?;
+        let path = Path::<OrganisationPath>::from_request_parts(parts, services).await;
+        let id = path.map_err(IntoResponse::into_response)?.0.organisation;
+        Access::check(services.clone(), id, user).await.map_err(IntoResponse::into_response)
+    }
+}
+
+impl Access {
+    async fn check(services: Services, id: String, user: User) -> Result<Access, HttpError> {
+        let organisation = services.organisations.via(id.clone()).read().await?;
+        let Some(member) = organisation.members.get(&user.email).cloned() else {
+            return Err(HttpError::not_found("There is no such organisation."));
+        };
+        Ok(Access { services, id, organisation, email: user.email, user_id: user.id, member })
+    }
+
+    pub(super) fn is(&self, role: Role) -> bool {
+        self.member.role >= role
+    }
+
+    pub(super) fn require(&self, role: Role) -> Result<(), HttpError> {
+        if self.is(role) { Ok(()) } else { Err(HttpError::forbidden(ROLE_TOO_LOW)) }
+    }
+
+    /// Reads the role again, because a client can send any event at any time.
+    pub(super) async fn allows(&self, role: Role, view: &mut View<impl LiveView>) -> Result<bool, CallError> {
+        let is_allowed = self.process().read().await?.role(&self.email) >= Some(role);
+        if !is_allowed {
+            view.flash(Flash::error(ROLE_TOO_LOW));
+        }
+        Ok(is_allowed)
+    }
+
+    /// Keeps a view's list of members current, and ends the view when its user's role changes.
+    pub(super) fn follow<V: LiveView>(&self, view: &mut View<V>, access_of: fn(&mut V) -> &mut Access) {
+        view.watch("access", self.services.organisations.watch(&self.id), move |page, state, view| {
+            let Ok(state) = state else { return };
+            let access = access_of(page);
+            match state {
+                Some(state) if state.role(&access.email) == Some(access.member.role) => {
+                    access.organisation = state
+                }
+                _ => {
+                    view.redirect("/");
+                }
+            }
+        });
+    }
+
+    pub(super) fn process(&self) -> DurableVia<Organisation> {
+        self.services.organisations.via(self.id.clone())
+    }
+
+    pub(super) fn import(&self) -> DurableVia<Import> {
+        self.services.imports.via(self.id.clone())
+    }
+
+    pub(super) fn ticket(&self, number: u64) -> DurableVia<Ticket> {
+        self.services.tickets.via((self.id.clone(), number))
+    }
+
+    /// Returns the ticket's number. A repeat with the same key gets the same ticket.
+    pub(super) async fn open_ticket(&self, request: Request, key: String) -> Result<u64, CallError> {
+        let number = self.process().reserve_numbers(1).idempotency_key(key).await?;
+        self.ticket(number).open(request).await?;
+        Ok(number)
+    }
+
+    /// Clients choose their idempotency keys, so each user gets separate keys.
+    pub(super) fn own_key(&self, key: &IdempotencyKey) -> String {
+        format!("{}:{key}", self.user_id)
+    }
+
+    pub(super) fn url(&self, path: &str) -> String {
+        format!("/o/{}{path}", self.id)
+    }
+
+    pub(super) fn local_time(&self, time: Timestamp) -> String {
+        self.organisation.zone().to_datetime(time).strftime("%-d %b %Y, %H:%M").to_string()
+    }
+}
+
+pub(super) fn no_such_ticket() -> HttpError {
+    HttpError::not_found("There is no such ticket.")
+}
