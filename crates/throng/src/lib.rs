@@ -1,8 +1,8 @@
 #![doc = include_str!("front.md")]
 #![forbid(unsafe_code)]
 
-// In all crates, options are structs that `.with(|options| …)` changes, so that they can also be read from
-// settings. Builders take what is not data, such as callbacks and stores.
+// Options that can come from settings are structs that `.with(|options| …)` changes. Builders take what is
+// not data, such as callbacks and stores, and the options of one job or upload.
 
 #[cfg(feature = "app")]
 pub mod app;
