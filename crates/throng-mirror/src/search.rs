@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use rusqlite::{
     Connection,
     functions::{Context, FunctionFlags},
+    types::ValueRef,
 };
 use throng_durable::__private::hexadecimal;
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
@@ -43,7 +44,10 @@ pub(crate) fn add_functions(connection: &Connection) -> rusqlite::Result<()> {
             Ok(format!("{words} AND {SCOPE}:\"{}\"", scope_token(&text(context, 1))))
         })?;
     }
-    connection.create_scalar_function("sort_key", 1, flags(), move |context| Ok(fold(&text(context, 0))))
+    connection.create_scalar_function("sort_key", 1, flags(), move |context| {
+        let is_null = context.get_raw(0) == ValueRef::Null;
+        Ok((!is_null).then(|| fold(&text(context, 0))))
+    })
 }
 
 /// The words of a text, in lower case and without accents, with spaces between them.
