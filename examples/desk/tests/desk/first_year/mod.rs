@@ -21,7 +21,7 @@ const BACKUPS: &str = "operations/backups.md";
 const LOSS_MAX: Duration = Duration::from_secs(10 + 2);
 const SPIKE_CLIENTS: u64 = 800;
 const SPIKE_TIME: Duration = Duration::from_secs(20);
-/// One of so many old tickets is open.
+/// An imported ticket is open if its number is a multiple of this.
 const OPEN_EVERY: u64 = 50;
 const OLD_ASSIGNEE: &str = "archive@example.com";
 const OLD_AND_OPEN: &str = "status = 'Open' AND opened_at < '2021'";
