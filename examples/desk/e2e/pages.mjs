@@ -103,6 +103,7 @@ test("the pages of the help desk, by keyboard", async (t) => {
     await owner.getByLabel("type its name").fill("Example Cycles");
     await press(owner, "Erase");
     await sees(agent, "Ask an owner to invite you");
+    await sees(agent, "being erased");
     await sees(owner, "being erased");
   });
 

@@ -14,6 +14,7 @@ use crate::organisation::{DurableOrganisationClient, Member, Organisation, Role}
 use crate::ticket::{DurableTicketClient, Request, Ticket};
 use crate::{Services, accounts::User};
 
+pub(super) const BEING_ERASED: &str = "The organisation is being erased.";
 const ROLE_TOO_LOW: &str = "Your role does not allow this.";
 
 /// A member of the organisation that the URL names. To others, that organisation does not exist.
@@ -77,7 +78,12 @@ impl Access {
                 Some(state) if state.role(&access.email) == Some(access.member.role) => {
                     access.organisation = state
                 }
+                Some(state) if !state.members.is_empty() => {
+                    view.flash(Flash::info("Your membership has changed."));
+                    view.redirect("/");
+                }
                 _ => {
+                    view.flash(Flash::info(BEING_ERASED));
                     view.redirect("/");
                 }
             }

@@ -5,7 +5,7 @@ use throng::live::{Flash, Form, FormErrors, Html, Layout, LiveView, MountError, 
 use throng::prelude::*;
 use throng::web::{HttpError, axum::response::Response};
 
-use super::access::Access;
+use super::access::{Access, BEING_ERASED};
 use super::layout::{person, workspace};
 use crate::organisation::{DurableOrganisationClient, Member, Role};
 use crate::validation::{NAME_LETTERS_MAX, check_email, check_length};
@@ -124,5 +124,5 @@ pub(super) async fn erase(
         );
     }
     access.process().close(access.email.clone()).await?;
-    Ok(layout.redirect("/", Flash::info("The organisation is being erased.")))
+    Ok(layout.redirect("/", Flash::info(BEING_ERASED)))
 }
