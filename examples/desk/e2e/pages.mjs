@@ -100,7 +100,9 @@ test("the pages of the help desk, by keyboard", async (t) => {
 
   await t.test("an erasure closes the pages of all members", async () => {
     await open(owner, "Members");
+    await follow(owner, "Erase this organisation");
     await owner.getByLabel("type its name").fill("Example Cycles");
+    await lookAt(owner, "erasure");
     await press(owner, "Erase");
     await sees(agent, "Ask an owner to invite you");
     await sees(agent, "being erased");

@@ -1,11 +1,10 @@
-//! The members of an organisation, invitations, and the organisation's erasure.
+//! The members of an organisation, and invitations.
 
 use serde::{Deserialize, Serialize};
-use throng::live::{Flash, Form, FormErrors, Html, Layout, LiveView, MountError, Validate, View, html};
+use throng::live::{Flash, Form, FormErrors, Html, LiveView, MountError, Validate, View, html};
 use throng::prelude::*;
-use throng::web::{HttpError, axum::response::Response};
 
-use super::access::{Access, BEING_ERASED};
+use super::access::Access;
 use super::layout::{person, workspace};
 use crate::organisation::{DurableOrganisationClient, Member, Role};
 use crate::validation::{NAME_LETTERS_MAX, check_email, check_length};
@@ -31,13 +30,6 @@ impl Validate for Invitation {
         check_email(errors, "email", &self.email);
     }
 }
-
-#[derive(Deserialize)]
-pub(super) struct Erasure {
-    confirmation: String,
-}
-
-impl Validate for Erasure {}
 
 #[derive(Serialize, Deserialize)]
 pub(super) enum Event {
@@ -101,28 +93,8 @@ impl LiveView for Members {
                 {self.form.field("role").select("Role", ROLES)}
                 <button>"Invite"</button>
             </form>
-            <form if={is_owner} id="erasure" class="panel padded" method="post" action={self.access.url("/erase")}>
-                <h2>"Erase this organisation"</h2>
-                <p>"This removes all its tickets, comments and files for good."</p>
-                <label>"To confirm, type its name" <input name="confirmation" required autocomplete="off" /></label>
-                <button class="danger">"Erase"</button>
-            </form>
+            <p if={is_owner}><a href={self.access.url("/erase")}>"Erase this organisation"</a></p>
         };
         workspace(&self.access, "Members", content)
     }
-}
-
-pub(super) async fn erase(
-    access: Access,
-    layout: Layout,
-    form: Form<Erasure>,
-) -> Result<Response, HttpError> {
-    access.require(Role::Owner)?;
-    if form.value().is_none_or(|erasure| erasure.confirmation != access.organisation.name) {
-        return Ok(
-            layout.redirect(&access.url("/members"), Flash::error("This is not the organisation's name."))
-        );
-    }
-    access.process().close(access.email.clone()).await?;
-    Ok(layout.redirect("/", Flash::info(BEING_ERASED)))
 }

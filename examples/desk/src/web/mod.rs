@@ -2,6 +2,7 @@
 
 mod access;
 mod api;
+mod erasure;
 mod home;
 mod import;
 mod inbox;
@@ -25,7 +26,7 @@ pub(crate) fn add(app: App<Services>) -> App<Services> {
         .view::<ticket::TicketPage>("/o/{organisation}/tickets/{number}")
         .route("/o/{organisation}/tickets/{number}/files/{comment}/{index}", get(ticket::download))
         .view::<members::Members>("/o/{organisation}/members")
-        .route("/o/{organisation}/erase", post(members::erase))
+        .route("/o/{organisation}/erase", get(erasure::confirm).post(erasure::erase))
         .view::<import::ImportPage>("/o/{organisation}/import")
         .route("/o/{organisation}/api/tickets", post(api::open))
         .route("/o/{organisation}/api/tickets/{number}", get(api::show))

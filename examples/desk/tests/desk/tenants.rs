@@ -84,7 +84,7 @@ async fn an_erasure_removes_tickets_comments_and_files_of_one_organisation() {
     let ticket = site.app.tickets.via(("a".into(), 1));
     let file = ticket.file(1, 0).await.unwrap().unwrap();
 
-    let mut page = ada.open("/o/a/members").await;
+    let mut page = ada.load("/o/a/erase").await;
     for (typed, status) in [("B", 200), ("A", 404)] {
         page.fill("[name=confirmation]", typed).await;
         page.submit("#erasure").await;
