@@ -86,7 +86,7 @@ pub(super) async fn run(
     }
 }
 
-/// After any failure all checksums are verified, because damage may be its cause.
+/// Checks the files even without `verify_at_start`, because damage may be the cause of any failure.
 async fn reopen(member: &Member, set_aside_for: Option<&Failure>) -> Result<Files, OpenRaftError> {
     if let Some(failure) = set_aside_for {
         repair::set_aside(member, failure).await?;
