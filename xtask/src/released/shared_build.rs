@@ -7,11 +7,14 @@ use std::{collections::BTreeSet, fs, path::Path};
 use super::edit;
 use crate::workspace::{self, cargo};
 
-/// A package without code that depends on all libraries. Each cargo command has to select it.
+/// A package without code that depends on the libraries. Each cargo command has to select it.
 pub(super) const PACKAGE: &str = "current-features";
 
 /// Prints a line for each library: its features, its name, its version, and its folder if it is ours.
-const LIST_LIBRARIES: &str = "tree --workspace --all-features --exclude throng-*macros \
+///
+/// It leaves out indirect dependencies, which get their features from the listed libraries. A release may pin
+/// an older version of such a dependency, which lacks some of today's features.
+const LIST_LIBRARIES: &str = "tree --workspace --all-features --exclude throng-*macros --depth 1 \
     --edges normal,dev,no-proc-macro --prefix none --format {f}|{p}";
 
 /// Adds [`PACKAGE`] to the folder of a release, and replaces its lock file and profiles.
