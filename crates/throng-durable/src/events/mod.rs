@@ -162,7 +162,7 @@ impl<A: Aggregate> Aggregates<A> {
     /// event.
     ///
     /// For a [sharded](Self::sharded) kind each read fails, because one position cannot say how far all slots
-    /// were read. Use a [`Projector`](projection::Projector).
+    /// were read. Use a [`Projector`].
     pub fn events(&self, after: u64) -> EventFeed<A> {
         EventFeed::new(self.store(), self.layout(), after)
     }
