@@ -91,7 +91,7 @@ pub(crate) struct Session {
     /// It comes before the next batch.
     sealed: Option<Box<Sealed>>,
     in_flight: Batch,
-    /// Boxed, because an empty map keeps room for eleven values.
+    /// Boxed, because each node of a map has room for eleven values.
     open_calls: BTreeMap<u64, Box<OpenCall>>,
     /// The idempotency keys of the open calls whose replies are deferred.
     deferred_keys: BTreeSet<Arc<str>>,
@@ -369,6 +369,10 @@ impl Session {
             for number in batch.call_numbers() {
                 self.record.calls.forget(self.local_id(number));
             }
+        }
+        if self.open_calls.is_empty() && self.next.is_empty() {
+            // The process may stay idle now, and a map keeps its last node until it is cleared.
+            self.open_calls.clear();
         }
         batch.outputs
     }
