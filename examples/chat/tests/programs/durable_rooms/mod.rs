@@ -6,7 +6,11 @@ mod nodes;
 mod released;
 mod rolling_restart;
 
-use std::{fs, net::SocketAddr};
+use std::{
+    fs,
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 
 use serde_json::json;
 use throng::console::{self, Reply, Request, SortBy, StoreRequest};
@@ -20,6 +24,9 @@ use crate::durable_rooms::{
 /// Written by the chat of commit 204af54.
 const RELEASED_STATE_FILE: &[u8] =
     include_bytes!("../../../../../crates/throng-pubsub/tests/fixtures/history-204af54");
+
+/// A node warns when its store has had no leader for this time.
+const LONG_OUTAGE: Duration = Duration::from_secs(3);
 
 #[tokio::test]
 async fn u31_without_a_majority_a_push_fails_with_the_missing_names_and_nothing_acknowledged_is_lost() {
@@ -94,9 +101,14 @@ async fn the_console_and_the_dashboard_of_each_node_answer() {
 #[tokio::test]
 async fn a_first_start_of_three_nodes_logs_no_warning() {
     let nodes = Nodes::new("first-start");
+    let began = Instant::now();
     let mut launcher = Launcher::start(&mut nodes.chat());
     nodes.all_vote().await;
-    let warnings = launcher.warnings();
+    let mut warnings = launcher.warnings();
+    if began.elapsed() >= LONG_OUTAGE {
+        // On a busy machine the first election can take this long, and the warning is then true.
+        warnings.retain(|line| !line.contains("the store is unavailable"));
+    }
     assert!(warnings.iter().all(|line| line.contains(" has blocked ")), "{warnings:#?}");
     let of_replication = warnings.iter().filter(|line| line.contains("store replication"));
     assert!(of_replication.count() < 3, "{warnings:#?}");
