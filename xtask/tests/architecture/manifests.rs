@@ -1,6 +1,8 @@
 //! Versions, lints and profiles are in the root manifest only, and the crates of the product can be
 //! published.
 
+use std::fs;
+
 use toml::{Table, Value};
 
 use crate::repository::{Text, assert_none, root, texts};
@@ -18,6 +20,9 @@ const PUBLISHED: &str = "crates/";
 /// Without a version, `cargo package` leaves such a dependency out, and so ends the cycle.
 const ONLY_IN_TESTS: [&str; 4] = ["throng", "throng-shard-tests", "throng-test", "throng-test-support"];
 
+/// Dependencies whose private behaviour Throng relies on. The root manifest has the reason for each.
+const PINNED: [&str; 7] = ["foca", "lapin", "openraft", "openraft-rt", "openraft-rt-tokio", "redb", "sqlx"];
+
 /// Tables that only the root may have.
 const ROOT_ONLY: [&str; 4] = ["profile", "patch", "replace", "workspace"];
 
@@ -27,6 +32,12 @@ fn manifests() -> Vec<(String, Table)> {
     let is_member = |text: &Text| text.path != "Cargo.toml" && !is_apart(&text.path);
     let members = texts(&["Cargo.toml"]).into_iter().filter(is_member);
     members.map(|Text { path, text }| (path, text.parse().unwrap())).collect()
+}
+
+/// The table `[workspace]` of the root manifest.
+fn workspace() -> Value {
+    let text = fs::read_to_string(root().join("Cargo.toml")).unwrap();
+    text.parse::<Table>().unwrap()["workspace"].clone()
 }
 
 fn inherits(value: Option<&Value>) -> bool {
@@ -107,8 +118,7 @@ fn the_crates_of_the_product_can_be_published_and_no_others() {
 
 #[test]
 fn the_versions_of_our_crates_are_that_of_the_workspace() {
-    let manifest = texts(&["Cargo.toml"]).into_iter().find(|text| text.path == "Cargo.toml").unwrap();
-    let workspace = &manifest.text.parse::<Table>().unwrap()["workspace"];
+    let workspace = workspace();
     let version = workspace["package"].get("version");
     let dependencies = workspace["dependencies"].as_table().unwrap();
     let ours = dependencies.iter().filter(|(_, dependency)| dependency.get("path").is_some());
@@ -117,6 +127,20 @@ fn the_versions_of_our_crates_are_that_of_the_workspace() {
         dependency.get("version") != expected
     });
     assert_none("wrong version in the root manifest", wrong.map(|(name, _)| name.clone()).collect());
+}
+
+#[test]
+fn dependencies_whose_private_behaviour_we_rely_on_have_an_exact_version() {
+    let workspace = workspace();
+    let mut complaints = Vec::new();
+    for name in PINNED {
+        let dependency = &workspace["dependencies"][name];
+        let version = dependency.get("version").unwrap_or(dependency).as_str().unwrap();
+        if !version.starts_with('=') || version.split('.').count() != 3 {
+            complaints.push(format!("{name} = {version:?}"));
+        }
+    }
+    assert_none("a user's `cargo update` could change them", complaints);
 }
 
 #[test]
