@@ -9,10 +9,10 @@ use crate::site::Kind;
 /// Makes a test for each plain back end of each function. `shared` leaves the folder out.
 macro_rules! on_each_back_end {
     (shared: $($test:ident),+ $(,)?) => {
-        on_back_ends!([memory, voters, postgres]: $($test),+);
+        on_back_ends!([memory, one_voter, voters, postgres]: $($test),+);
     };
     ($($test:ident),+ $(,)?) => {
-        on_back_ends!([memory, folder, voters, postgres]: $($test),+);
+        on_back_ends!([memory, folder, one_voter, voters, postgres]: $($test),+);
     };
 }
 
@@ -32,6 +32,7 @@ macro_rules! on_back_ends {
     };
     (@memory) => { on_back_ends!(@test memory Memory); };
     (@folder) => { on_back_ends!(@test again_in_folder Folder); };
+    (@one_voter) => { on_back_ends!(@test one_voter OneVoter); };
     (@voters) => { on_back_ends!(@test again_on_voters Voters); };
     (@postgres) => { on_back_ends!(@test postgres Postgres #[ignore = "needs PostgreSQL"]); };
     (@memory_shards) => { on_back_ends!(@test memory_shards MemoryShards); };

@@ -36,6 +36,8 @@ pub(crate) enum Kind {
     Memory,
     /// Its three nodes are the same node.
     Folder,
+    /// The first node is the only voter, as in a new application. The other two are its clients.
+    OneVoter,
     Voters,
     Postgres,
     /// Three shards in memory.
@@ -74,7 +76,8 @@ impl Site {
                 nodes = vec![nodes[0].clone(); 3];
                 stores = vec![throng::store::open(&nodes[0], folder.join("store")).await.unwrap(); 3];
             }
-            Kind::Voters => stores = open_voters(&nodes, &folder).await,
+            Kind::OneVoter => stores = open_voters(&nodes, &NAMES[..1], &folder).await,
+            Kind::Voters => stores = open_voters(&nodes, &NAMES, &folder).await,
             Kind::Postgres => {
                 let url = server.insert(Postgres::start().await).url();
                 for node in &nodes {
@@ -131,7 +134,7 @@ async fn open_shards(kind: Kind, nodes: &[Node]) -> (Servers, Vec<Store>) {
 }
 
 /// The time limits are long enough for a busy machine.
-async fn open_voters(nodes: &[Node], folder: &Path) -> Vec<Store> {
+async fn open_voters(nodes: &[Node], voters: &[&str], folder: &Path) -> Vec<Store> {
     let (authority, mut seeds, mut stores) = (Authority::new(DAY).unwrap(), Vec::new(), Vec::new());
     for node in nodes {
         let issued = authority.issue(node.name(), DAY).unwrap();
@@ -145,8 +148,9 @@ async fn open_voters(nodes: &[Node], folder: &Path) -> Vec<Store> {
         seeds.push(cluster.address().unwrap().to_string());
         let options =
             RaftOptions::default().with(|options| options.election_timeout = Duration::from_secs(1));
-        stores
-            .push(throng::raft::open_with(&cluster, folder.join(node.name()), NAMES, options).await.unwrap());
+        stores.push(
+            throng::raft::open_with(&cluster, folder.join(node.name()), voters, options).await.unwrap(),
+        );
     }
     for store in &stores {
         store.wait_until_available().await;

@@ -13,7 +13,7 @@ use throng_test_support::{HANG, until};
 use crate::site::{Kind, Site};
 
 on_back_ends!(
-    [memory, voters, postgres, memory_shards, server_shards]:
+    [memory, one_voter, voters, postgres, memory_shards, server_shards]:
     u17_one_of_three_programs_runs_each_timer_and_no_cast_is_lost,
     u17_one_of_the_other_programs_runs_the_timers_of_a_program_that_has_stopped,
 );

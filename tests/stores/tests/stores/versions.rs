@@ -21,7 +21,7 @@ use crate::{
 };
 
 on_back_ends!(
-    [memory, folder, voters, postgres, memory_shards, server_shards]:
+    [memory, folder, one_voter, voters, postgres, memory_shards, server_shards]:
     u49_a_lazily_migrated_state_is_saved_only_when_it_changes,
     u49_migrate_all_saves_the_older_states_and_loses_no_cast,
     u50_a_newer_state_is_read_up_to_the_maximum_and_saved_with_the_own_version,

@@ -64,8 +64,8 @@ async fn u33_a_leader_whose_disk_stalls_hands_over() {
 /// redb #810: commits without a sync grow the file.
 #[tokio::test(start_paused = true)]
 async fn u32_the_files_do_not_grow_while_the_same_keys_are_written() {
-    let mut nodes = Nodes::new(0, RaftOptions::default().with(|options| options.log_bytes_max = 500_000));
-    nodes.voters = vec!["a"];
+    let mut nodes =
+        Nodes::only_voter(0, RaftOptions::default().with(|options| options.log_bytes_max = 500_000));
     nodes.start_all(["a"]).await;
     let (disk, mut sizes) = (nodes.cluster.disk("a"), Vec::new());
     for _ in 0..60 {

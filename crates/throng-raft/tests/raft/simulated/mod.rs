@@ -10,6 +10,7 @@ mod health;
 mod majority;
 mod membership;
 mod nodes;
+mod only_voter;
 mod ranges;
 mod shutdown;
 mod snapshots;

@@ -31,6 +31,11 @@ impl Nodes {
         }
     }
 
+    /// The store has one voter, `a`, which does not run yet.
+    pub(crate) fn only_voter(seed: u64, options: RaftOptions) -> Nodes {
+        Nodes { voters: vec!["a"], ..Nodes::new(seed, options) }
+    }
+
     pub(crate) async fn three() -> Nodes {
         Nodes::three_with(0, RaftOptions::default()).await
     }

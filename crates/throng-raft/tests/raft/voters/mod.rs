@@ -3,6 +3,7 @@
 mod files;
 mod fixture;
 mod nodes;
+mod only_voter;
 
 use throng_durable::{Space, Store, Transaction};
 use throng_test_support::store_conformance;

@@ -33,6 +33,10 @@ pub(crate) struct Voters {
 impl Voters {
     /// Starts the nodes, without their stores.
     pub(crate) async fn new() -> Voters {
+        Voters::named(&VOTERS).await
+    }
+
+    pub(crate) async fn named(names: &[&'static str]) -> Voters {
         static ROOTS: AtomicUsize = AtomicUsize::new(0);
         let root = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!(
             "raft-{}-{}",
@@ -41,7 +45,7 @@ impl Voters {
         ));
         let (nodes, stores) = Default::default();
         let mut voters = Voters { root, authority: Authority::new(DAY).unwrap(), nodes, stores };
-        for name in VOTERS {
+        for &name in names {
             let node = Node::new(name);
             let cluster = voters.join(&node).await;
             voters.nodes.insert(name, (node, cluster));
@@ -73,8 +77,12 @@ impl Voters {
         Ok(store)
     }
 
+    pub(crate) fn cluster(&self, name: &str) -> &Cluster {
+        &self.nodes[name].1
+    }
+
     pub(crate) async fn open_as_only_voter(&self, name: &str, folder: &Path) -> Result<Store, OpenRaftError> {
-        throng_raft::open_with(&self.nodes[name].1, folder, [name], options()).await
+        throng_raft::open_with(self.cluster(name), folder, [name], options()).await
     }
 
     pub(crate) async fn open_all(&self) {

@@ -15,7 +15,7 @@ use crate::site::{Kind, Site, table};
 
 const SIZE: usize = 1_100_000;
 
-on_back_ends!([memory, folder, voters, postgres, memory_shards]: u96_an_erasure_removes_the_files_that_no_other_process_has);
+on_back_ends!([memory, folder, one_voter, voters, postgres, memory_shards]: u96_an_erasure_removes_the_files_that_no_other_process_has);
 
 /// A jump spares the test the idle timers of a day. The minutes after it have a sweep.
 async fn pass_days(days: u32) {

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use super::desk::*;
 use crate::site::{Kind, Site};
 
-on_back_ends!([memory, folder, voters, postgres, memory_shards, server_shards]: u86_a_query_on_another_node_sees_each_answered_call);
+on_back_ends!([memory, folder, one_voter, voters, postgres, memory_shards, server_shards]: u86_a_query_on_another_node_sees_each_answered_call);
 
 /// The title and the comments of each ticket.
 #[derive(Default)]

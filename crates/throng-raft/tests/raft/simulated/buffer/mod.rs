@@ -64,9 +64,8 @@ async fn u71_a_voter_agrees_with_the_model_through_a_power_loss_at_every_write()
 }
 
 #[tokio::test(start_paused = true)]
-async fn u71_stores_agree_with_the_model_through_power_losses_at_some_writes() {
+async fn u71_a_folder_survives_power_losses_at_some_writes() {
     assert_eq!(first_loss(Kind::Folder, 11).await, None);
-    assert_eq!(first_loss(Kind::Voter(None), 31).await, None);
 }
 
 #[tokio::test(start_paused = true)]

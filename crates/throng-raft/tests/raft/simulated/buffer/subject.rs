@@ -28,10 +28,9 @@ impl Subject {
         let Kind::Voter(fault) = kind else {
             return Subject { disk: SimulatedDisk::new(seed), voter: None, is_running: false };
         };
-        let mut nodes = Nodes::new(seed, RaftOptions::default().plant(fault));
+        let mut nodes = Nodes::only_voter(seed, RaftOptions::default().plant(fault));
         nodes.options.cache_bytes_max = 0;
         nodes.options.log_bytes_max = 0;
-        nodes.voters = vec!["a"];
         Subject { disk: nodes.cluster.disk("a"), voter: Some(nodes), is_running: false }
     }
 
