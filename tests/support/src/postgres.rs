@@ -1,12 +1,14 @@
 //! A PostgreSQL server, on a free port of loopback, for one test.
 
 use std::{
+    cell::Cell,
     env, fs,
+    hash::{DefaultHasher, Hash, Hasher},
     os::unix::{
         fs::{MetadataExt, chown},
         process::CommandExt,
     },
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{self, Child, Command, Stdio},
 };
 
@@ -16,6 +18,8 @@ use crate::{PgBouncer, free_port, signal, system::try_signal, until};
 
 /// PostgreSQL and PgBouncer do not run as root.
 const UNPRIVILEGED_USER: u32 = 65_534;
+
+const INITDB: &str = "--no-sync --username=postgres --locale=C --encoding=UTF8 --wal-segsize=1";
 
 const SETTINGS: &str = "
 listen_addresses = '127.0.0.1'
@@ -36,6 +40,11 @@ host all all 127.0.0.1/32 trust
 host replication all 127.0.0.1/32 trust
 ";
 
+thread_local! {
+    /// Whether the test on this thread has a server that began as a copy.
+    static HAS_COPY: Cell<bool> = const { Cell::new(false) };
+}
+
 /// A server with an empty database. Dropping it stops it and removes its files.
 ///
 /// If `THRONG_TEST_PGBOUNCER` is set, its port and URL are those of a [`PgBouncer`] that starts and stops
@@ -54,9 +63,7 @@ impl Postgres {
     /// Creates a database, and starts its server.
     pub async fn start() -> Self {
         let mut server = Self::new();
-        server
-            .run("initdb", "--no-sync --username=postgres --locale=C --encoding=UTF8 --wal-segsize=1")
-            .await;
+        server.create_database().await;
         fs::write(server.folder.join("postgresql.conf"), SETTINGS).unwrap();
         fs::write(server.folder.join("pg_hba.conf"), LOGINS).unwrap();
         server.restart().await;
@@ -178,6 +185,25 @@ impl Postgres {
         process.wait().unwrap();
     }
 
+    /// A copy takes a tenth of the time of `initdb`. But copies have one system identifier, so the further
+    /// servers of a test are none.
+    async fn create_database(&self) {
+        if HAS_COPY.replace(true) {
+            return self.run("initdb", INITDB).await;
+        }
+        let template = template_folder();
+        if template.exists() {
+            return copy_files(&template, &self.folder);
+        }
+        self.run("initdb", INITDB).await;
+        let partial = template.with_extension(format!("{}-{}", process::id(), self.port));
+        copy_files(&self.folder, &partial);
+        // It fails if another test was faster.
+        if fs::rename(&partial, &template).is_err() {
+            fs::remove_dir_all(partial).unwrap();
+        }
+    }
+
     async fn run(&self, program: &str, arguments: &str) {
         let mut command = tokio::process::Command::from(self.command(program));
         let output = command.args(arguments.split(' ')).output().await.unwrap();
@@ -185,12 +211,7 @@ impl Postgres {
     }
 
     fn command(&self, program: &str) -> Command {
-        // Debian has a folder for each version. Other systems have the programs on the path.
-        let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-        let installed = versions
-            .map(|version| version.path().join("bin"))
-            .filter(|folder| folder.join("postgres").exists());
-        let mut command = Command::new(installed.max().unwrap_or_default().join(program));
+        let mut command = Command::new(path_of(program));
         unprivileged(&mut command).arg("-D").arg(&self.folder).current_dir(&self.folder);
         command
     }
@@ -208,6 +229,28 @@ impl Drop for Postgres {
         }
         let _ = fs::remove_dir_all(&self.folder);
     }
+}
+
+fn path_of(program: &str) -> PathBuf {
+    // Debian has a folder for each version. Other systems have the programs on the path.
+    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
+    let installed =
+        versions.map(|version| version.path().join("bin")).filter(|folder| folder.join("postgres").exists());
+    installed.max().unwrap_or_default().join(program)
+}
+
+/// The place of an empty database, beside the test programs.
+fn template_folder() -> PathBuf {
+    let version = Command::new(path_of("initdb")).arg("--version").output().unwrap().stdout;
+    let mut hasher = DefaultHasher::new();
+    (version, INITDB, is_root()).hash(&mut hasher);
+    env::current_exe().unwrap().with_file_name(format!("postgres-template-{:x}", hasher.finish()))
+}
+
+/// Keeps their owner and their permissions.
+fn copy_files(from: &Path, to: &Path) {
+    let status = Command::new("cp").arg("-Rp").arg(from.join(".")).arg(to).status().unwrap();
+    assert!(status.success(), "cannot copy {}", from.display());
 }
 
 pub(crate) fn unprivileged(command: &mut Command) -> &mut Command {
