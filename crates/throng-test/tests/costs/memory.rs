@@ -1,5 +1,4 @@
 //! The memory of an idle durable process on a cluster.
-#![cfg(feature = "cluster")]
 
 use std::{alloc::System, ops::Range, time::Duration};
 
@@ -11,38 +10,14 @@ use throng::{
 use throng_test::SimulatedCluster;
 use tokio::time::sleep;
 
+use crate::counter::{Counter, DurableCounterClient};
+
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 const KEYS: u32 = 2_000;
 /// On the heap, without the allocator's overhead.
 const BYTES_MAX: usize = 6_000;
-
-struct Counter(u32);
-
-impl GenServer for Counter {
-    type Args = u32;
-
-    async fn init(_key: u32, ctx: &mut Ctx<Self>) -> Init<Self> {
-        Ok(Counter(ctx.load().await?))
-    }
-}
-
-impl Persist for Counter {
-    type State = u32;
-
-    fn state(&self) -> &u32 {
-        &self.0
-    }
-}
-
-#[server(durable = "counter")]
-impl Counter {
-    #[call]
-    fn add(&mut self) {
-        self.0 += 1;
-    }
-}
 
 fn live_bytes() -> usize {
     let stats = ALLOCATOR.stats();

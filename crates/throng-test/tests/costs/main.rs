@@ -1,0 +1,7 @@
+//! Guards of memory and of instructions. A program of its own, because it counts all allocations.
+#![cfg(feature = "cluster")]
+#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
+
+mod counter;
+mod instructions;
+mod memory;
