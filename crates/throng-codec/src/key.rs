@@ -80,13 +80,3 @@ pub(crate) fn hash(text: &str, seed: u64) -> u64 {
     let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     hash ^ (hash >> 31)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_hash_is_stable() {
-        assert_eq!(hash("lobby", 7), 0xccaa_94ba_87a9_5341);
-    }
-}

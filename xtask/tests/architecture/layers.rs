@@ -128,7 +128,8 @@ impl Layers {
 /// The files of a crate without its tests.
 fn sources_of(name: &str) -> Vec<Source> {
     let folder = format!("crates/{name}/src/");
-    let is_test = |path: &str| path.split(['/', '.']).any(|part| part == "tests" || part == "model");
+    let is_test =
+        |path: &str| path.split(['/', '.']).any(|part| ["model", "tests", "unit_tests"].contains(&part));
     let mut sources = Vec::new();
     for file in texts(&[".rs"]) {
         if let Some(path) = file.path.strip_prefix(&folder)

@@ -4,6 +4,7 @@
 mod depth;
 mod errors;
 mod generated;
+mod keys;
 mod ordered;
 mod released;
 mod types;

@@ -12,6 +12,7 @@ mod finite;
 mod generated;
 mod generated_windows;
 mod joins;
+mod many_files;
 mod output_files;
 #[cfg(unix)]
 mod pipes;

@@ -1,12 +1,12 @@
-//! A flow over 10,000 files. A program of its own, because its sections fill the status table of all
-//! pipelines.
+//! A flow over 10,000 files. It runs in a program of its own, because its sections fill the status table of
+//! all pipelines.
 #![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::{fs, path::Path, process};
 
 use throng_flow::Flow;
 use throng_runtime::Node;
+use throng_test_support::in_own_program;
 
 const FILES: u32 = 10_000;
 
@@ -19,6 +19,9 @@ fn open_files(folder: &Path) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn i1_few_of_ten_thousand_files_are_open_at_a_time() {
+    if !in_own_program() {
+        return;
+    }
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
         .canonicalize()
         .unwrap()

@@ -1,5 +1,4 @@
 //! Lets Prometheus itself read the metrics, and its checker `promtool` check them (O18).
-#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 use std::{
     fs,
@@ -17,7 +16,7 @@ use throng_runtime::{
     breaker::{Breaker, TripPolicy},
     telemetry::{Event, Measurements, Poller},
 };
-use throng_test_support::{free_port, http::Request, program::Program};
+use throng_test_support::{free_port, http::Request, in_own_program, program::Program};
 
 static ORDER_PAID: Event<1, 1> = Event::new("shop.order.paid", &["cents"], &["currency"]);
 /// Longer than any step takes.
@@ -26,6 +25,9 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Prometheus"]
 async fn o18_prometheus_reads_the_metrics_without_a_complaint() {
+    if !in_own_program() {
+        return;
+    }
     let node = Node::new("shop");
     let mut metrics = of_throng();
     metrics

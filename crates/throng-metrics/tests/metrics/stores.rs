@@ -1,13 +1,17 @@
-//! The metrics of stores, durable processes and jobs. A program has one recorder, so this is a single test.
+//! The metrics of stores, durable processes and jobs.
 
 use throng_metrics::{Prometheus, of_throng};
 use throng_runtime::telemetry::events::{
     DURABLE_CHANGED, DURABLE_DELIVERED, DURABLE_DELIVERY_FAILED, DURABLE_LOST, JOB_ATTEMPTED, JOB_FINISHED,
     JOB_LOST, STORE_COMMITTED, STORE_FAILED, STORE_VOTERS_CHANGED,
 };
+use throng_test_support::in_own_program;
 
 #[test]
 fn stores_and_durable_processes_have_metrics_without_keys_and_reasons() {
+    if !in_own_program() {
+        return;
+    }
     let prometheus = Prometheus::install(of_throng()).unwrap();
     assert!(prometheus.render().contains("\nthrong_store_failures_total 0\n"));
     for (key, seconds) in [("alice", 0.002), ("bob", 2.0)] {

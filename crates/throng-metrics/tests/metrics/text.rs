@@ -1,13 +1,17 @@
-//! Checks the text for Prometheus. A program has only one recorder, so this is a single test.
+//! Checks the text for Prometheus.
 
 use throng_metrics::{Metric, MetricError, Prometheus, of_throng, record};
 use throng_runtime::{Agent, Name, Node, telemetry::Event};
+use throng_test_support::in_own_program;
 
 static WAITED: Event<1, 1> = Event::new("test.waited", &["seconds"], &["path"]);
 static PAID: Event<2, 2> = Event::new("test.paid", &["cents", "seconds"], &["currency", "shop"]);
 
 #[tokio::test]
 async fn o18_events_become_counters_sums_gauges_and_histograms() {
+    if !in_own_program() {
+        return;
+    }
     let node = Node::new("metrics");
     let mut metrics = of_throng();
     metrics.extend([

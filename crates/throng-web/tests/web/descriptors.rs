@@ -1,11 +1,11 @@
 //! Exhausted file descriptors. The limit applies to the whole process, so this test has its own.
-#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 #![cfg(unix)]
 
 use std::{fs::File, net::Ipv4Addr, time::Duration};
 
 use rlimit::Resource;
 use throng_runtime::Node;
+use throng_test_support::in_own_program;
 use throng_web::Endpoint;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -14,6 +14,9 @@ use tokio::{
 
 #[tokio::test]
 async fn the_limit_is_raised_and_clients_are_rejected_when_no_descriptor_is_left() {
+    if !in_own_program() {
+        return;
+    }
     let (_, hard) = Resource::NOFILE.get().unwrap();
     Resource::NOFILE.set(100, hard).unwrap();
     let node = Node::new("test");

@@ -1,10 +1,14 @@
-//! The metrics of HTTP requests. A program has one recorder, so this is a single test.
+//! The metrics of HTTP requests.
 
 use throng_metrics::{Prometheus, of_throng};
 use throng_runtime::telemetry::events::HTTP_REQUEST;
+use throng_test_support::in_own_program;
 
 #[test]
 fn requests_are_counted_by_route_and_status() {
+    if !in_own_program() {
+        return;
+    }
     let prometheus = Prometheus::install(of_throng()).unwrap();
     assert!(prometheus.render().contains("\nthrong_http_server_errors_total 0\n"));
     for status in [200, 200, 404, 503] {
