@@ -31,6 +31,23 @@ async fn a_folder_opens_whole_after_an_upgrade_and_a_rollback() {
     replace_all_nodes_at_once(Bank::new(1, None)).await;
 }
 
+/// After a kill, the last payments are only in the folder's log.
+#[tokio::test]
+#[ignore = "needs the released programs"]
+async fn u72_a_folder_with_a_log_opens_whole_after_an_upgrade_and_a_rollback() {
+    let bank = Bank::new(1, None);
+    let clients = Clients::default();
+    for program in [released(), current(), released()] {
+        bank.start_nodes(&program, 0..1).await;
+        clients.audit_and_repeat(&bank).await;
+        // Otherwise a store this small would have no log.
+        bank.store_command("upgrade").await;
+        clients.pay_during(&bank, clients.more_payments()).await;
+        kill_nodes(&bank).await;
+        assert!(bank.folder.join("bank.data/single/store-log.redb").exists());
+    }
+}
+
 #[tokio::test]
 #[ignore = "needs the released programs"]
 async fn the_folders_of_voters_open_whole_after_an_upgrade_and_a_rollback() {

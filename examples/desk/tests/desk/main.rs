@@ -1,7 +1,7 @@
-//! Tests of the help desk: in memory with a paused clock, and its first year on real programs.
+//! Tests of the help desk: in memory with a paused clock, and on real programs.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-mod first_year;
+mod deployed;
 mod imports;
 mod site;
 mod tenants;

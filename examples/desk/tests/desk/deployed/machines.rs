@@ -3,10 +3,12 @@
 use std::cell::{Cell, RefCell};
 use std::fs::{self, File};
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::{env, thread, time::Duration};
 
+use futures_util::future::join_all;
 use tempfile::TempDir;
 use throng_test_support::{free_port, http::Request, program::Program, proxy::loopback};
 use tokio::time::{sleep, timeout};
@@ -17,12 +19,12 @@ pub(super) const BAD_RELEASE: &str = "examples/desk-bad-migration";
 const HANG: Duration = Duration::from_mins(30);
 
 pub(super) struct Machines {
-    nodes: [Node; 3],
+    nodes: Vec<Node>,
     _mailpit: Program,
     pub(super) mailbox: SocketAddr,
     folder: TempDir,
     /// As in `/etc/desk/environment`.
-    environment: Vec<(&'static str, String)>,
+    pub(super) environment: Vec<(&'static str, String)>,
     requests: Cell<usize>,
 }
 
@@ -34,7 +36,7 @@ struct Node {
 }
 
 impl Machines {
-    pub(super) async fn set_up() -> Machines {
+    pub(super) async fn set_up(count: usize) -> Machines {
         let folder = TempDir::new().unwrap();
         let [smtp, mailbox] = [free_port(), free_port()].map(loopback);
         let flags = format!(
@@ -47,7 +49,7 @@ impl Machines {
             program: RefCell::default(),
         };
         let mut machines = Machines {
-            nodes: std::array::from_fn(node),
+            nodes: (0..count).map(node).collect(),
             _mailpit: Program::start_merged(mailpit.args(flags.split(' ')).current_dir(&folder)),
             mailbox,
             folder,
@@ -71,16 +73,16 @@ impl Machines {
         self.folder.path().join(name)
     }
 
-    /// Starts a node, and gives it requests when it is ready.
+    /// Starts a node, and gives it requests when it is ready. `release` is a built program, or a whole path.
     pub(super) async fn start(&self, index: usize, release: &str) {
         let node = &self.nodes[index];
         let mut command = self.command(index, programs().join(release));
         command.envs(self.environment.clone()).env("THRONG_ENV", "prod");
-        if self.next_address().is_some() {
+        if index > 0 || self.next_address().is_some() {
             command.env("DESK__NODE", format!("desk-{}", index + 1));
             command.env(
                 "DESK__CLUSTER__SEEDS",
-                self.nodes.each_ref().map(|node| node.cluster.to_string()).join(","),
+                Vec::from_iter(self.nodes.iter().map(|node| node.cluster.to_string())).join(","),
             );
         }
         // These only keep the test in its folder, and on free ports of loopback.
@@ -97,8 +99,19 @@ impl Machines {
         node.program.replace(Some(program));
     }
 
-    pub(super) fn lose_first_disk(&self) {
-        self.nodes[0].program.take().unwrap().kill();
+    pub(super) async fn start_all(&self, nodes: Range<usize>, release: &str) {
+        join_all(nodes.map(|index| self.start(index, release))).await;
+    }
+
+    pub(super) fn kill_all(&self) {
+        for mut program in self.nodes.iter().filter_map(|node| node.program.take()) {
+            program.kill();
+        }
+    }
+
+    /// The only machine is lost.
+    pub(super) fn lose_disk(&self) {
+        self.kill_all();
         fs::remove_dir_all(self.path("data")).unwrap();
     }
 
@@ -133,7 +146,7 @@ impl Machines {
         csv.lines().last().unwrap().parse().unwrap()
     }
 
-    async fn try_run(&self, index: usize, line: &str) -> Output {
+    pub(super) async fn try_run(&self, index: usize, line: &str) -> Output {
         let mut shell = tokio::process::Command::from(self.command(index, "sh"));
         shell.args(["-c", line]).env("URL", self.path("backups"));
         shell.env("PATH", format!("{}:{}", programs().display(), env::var("PATH").unwrap()));

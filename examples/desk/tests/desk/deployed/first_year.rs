@@ -1,36 +1,27 @@
 //! A company's first year, on real programs with default settings, by the recipes of the manual.
 
-mod machines;
-mod tenant;
-
-use std::collections::BTreeMap;
-use std::{fs, time::Duration};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use jiff::Timestamp;
-use serde_json::Value;
 use throng_test_support::variable;
 use tokio::time::{Instant, sleep};
 
-use self::machines::{BAD_RELEASE, Machines, RELEASE, recipe, until};
-use self::tenant::Tenant;
-use crate::CSV_HEADER;
+use super::machines::{BAD_RELEASE, Machines, RELEASE, recipe, until};
+use super::tenant::Tenant;
+use super::{BACKUPS, OLD_ASSIGNEE, audit, begin_import, finish_import, grow};
 
-const BACKUPS: &str = "operations/backups.md";
 /// The default interval between restore points, and the time in which one is written.
 const LOSS_MAX: Duration = Duration::from_secs(10 + 2);
 const SPIKE_CLIENTS: u64 = 800;
 const SPIKE_TIME: Duration = Duration::from_secs(20);
-/// An imported ticket is open if its number is a multiple of this.
-const OPEN_EVERY: u64 = 50;
-const OLD_ASSIGNEE: &str = "archive@example.com";
 const OLD_AND_OPEN: &str = "status = 'Open' AND opened_at < '2021'";
 
 #[tokio::test]
 #[ignore = "needs Mailpit, and an optimised build"]
 async fn the_ledger_is_whole_after_the_first_year() {
     let old_tickets = variable("THRONG_TICKETS").unwrap_or(200_000);
-    let machines = Machines::set_up().await;
+    let machines = Machines::set_up(3).await;
     machines.start(0, RELEASE).await;
     let company = Tenant::sign_up(&machines, "company").await;
     let leaver = Tenant::sign_up(&machines, "leaver").await;
@@ -39,7 +30,7 @@ async fn the_ledger_is_whole_after_the_first_year() {
     let repeats = step("the import", &company, company.work_during(import(&company, old_tickets))).await;
     assert_eq!(repeats, 0, "the import has disturbed the agents");
     step("the lost disk", &company, lose_disk_and_restore(&machines, &company)).await;
-    step("the growth", &company, company.work_during(grow(&machines))).await;
+    step("the growth", &company, company.work_during(grow(&machines, 1..3, RELEASE))).await;
     step("the spike", &company, spike(&company)).await;
     step("the bad migration", &company, migrate_and_undo(&machines, &company)).await;
     step("the erasure", &company, company.work_during(erase(&machines, &leaver))).await;
@@ -57,34 +48,14 @@ async fn step(name: &str, company: &Tenant<'_>, work: impl Future<Output = ()>) 
 }
 
 async fn import(tenant: &Tenant<'_>, count: u64) {
-    let row = |number: u64| {
-        let text = format!("Order {} has not arrived, and its tracking page shows no news.", number * 7);
-        let opened = format!("{}.{}.2020 10:30", number % 28 + 1, number % 12 + 1);
-        format!(
-            "old{number},c{}@example.com,{opened},{},{OLD_ASSIGNEE},\"{text}\"\r\n",
-            number % 5_000,
-            old_status(number)
-        )
-    };
-    tenant
-        .post("/api/import", "import", &format!("{CSV_HEADER}{}", String::from_iter((0..count).map(row))))
-        .await;
-    until("the import ends", async || {
-        let stage = tenant.get("/api/import").await.json();
-        assert!(stage.get("Refused").is_none(), "{stage}");
-        stage["Finished"]["total"] == count
-    })
-    .await;
-}
-
-fn old_status(number: u64) -> &'static str {
-    if number.is_multiple_of(OPEN_EVERY) { "Open" } else { "Closed" }
+    begin_import(tenant, 0..count).await;
+    finish_import(tenant, count).await;
 }
 
 async fn lose_disk_and_restore(machines: &Machines, company: &Tenant<'_>) {
     company.work_during(sleep(2 * LOSS_MAX)).await;
     let lost_at = Instant::now();
-    machines.lose_first_disk();
+    machines.lose_disk();
     machines.run(&recipe(BACKUPS, "throng store points")).await;
     machines.run(&recipe(BACKUPS, "throng store restore").replace("--at \"yesterday 14:05\"", "")).await;
     machines.start(0, RELEASE).await;
@@ -104,12 +75,6 @@ async fn lose_disk_and_restore(machines: &Machines, company: &Tenant<'_>) {
         company.ledger.borrow_mut().push(entry);
     }
     println!("{lost} tickets of the last restore interval are lost");
-}
-
-async fn grow(machines: &Machines) {
-    tokio::join!(machines.start(1, RELEASE), machines.start(2, RELEASE));
-    let output = machines.run(&recipe("operations/grow.md", "throng store grow")).await;
-    assert!(output.contains("the store has grown"), "{output}");
 }
 
 async fn spike(company: &Tenant<'_>) {
@@ -146,23 +111,4 @@ async fn erase(machines: &Machines, leaver: &Tenant<'_>) {
     assert_eq!(leaver.get("").await.status, 404);
     until("the erasure ends", async || machines.count(&format!("organisation = '{}'", leaver.id)).await == 0)
         .await;
-}
-
-/// The store has each ticket once, and no other ticket.
-async fn audit(machines: &Machines, company: &Tenant<'_>, old_tickets: u64) {
-    let ledger = company.ledger.take();
-    let mut expected = BTreeMap::from_iter(ledger.iter().map(|entry| (entry.subject.clone(), ("Open", 1))));
-    expected.extend((0..old_tickets).map(|number| (format!("old{number}"), (old_status(number), 0))));
-    assert_eq!(machines.count("true").await, expected.len() as u64);
-
-    machines.run(&recipe(BACKUPS, "throng store export")).await;
-    for line in fs::read_to_string(machines.path("today/states/tickets.jsonl")).unwrap().lines() {
-        let ticket = serde_json::from_str::<Value>(line).unwrap()["state"].take();
-        let (status, comments) = expected.remove(ticket["request"]["subject"].as_str().unwrap()).expect(line);
-        assert_eq!(ticket["organisation"], company.id, "{line}");
-        assert_eq!(ticket["status"], status, "{line}");
-        assert_eq!(ticket["comments"], comments, "{line}");
-    }
-    assert_eq!(expected.first_key_value(), None, "{} tickets are lost", expected.len());
-    println!("{old_tickets} old and {} new tickets, none lost or doubled", ledger.len());
 }

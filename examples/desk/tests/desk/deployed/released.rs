@@ -1,0 +1,135 @@
+//! Upgrades from the released help desk, and rollbacks to it.
+//!
+//! Its store has a write buffer, saved checksums, a continuous backup, a mirror, stored files and a layout.
+
+use std::fs;
+
+use throng_test_support::{Postgres, released_program, released_version};
+
+use super::machines::{Machines, RELEASE as CURRENT, recipe, until};
+use super::tenant::Tenant;
+use super::{BACKUPS, audit, begin_import, finish_import, grow};
+
+/// The old tickets of one import.
+const TICKETS: u64 = 300;
+/// The data then exceeds the cache, and so gets saved checksums.
+const SMALL_CACHE_BYTES: usize = 256 << 10;
+
+#[tokio::test]
+#[ignore = "needs Mailpit and the released programs"]
+async fn one_voter_opens_whole_after_an_upgrade_and_a_rollback() {
+    let mut machines = Machines::set_up(1).await;
+    machines.environment.push(("DESK__STORE__OPTIONS__CACHE_BYTES_MAX", SMALL_CACHE_BYTES.to_string()));
+    replace_during_imports(&machines, || {
+        assert!(machines.path("data/desk-1/replica-checksums.redb").exists());
+    })
+    .await;
+}
+
+/// There the journal, which the mirror follows, is a table.
+#[tokio::test]
+#[ignore = "needs Mailpit, PostgreSQL and the released programs"]
+async fn a_store_in_postgres_opens_whole_after_an_upgrade_and_a_rollback() {
+    let server = Postgres::start().await;
+    let mut machines = Machines::set_up(1).await;
+    machines.environment.push(("DESK__STORE__URL", server.url()));
+    replace_during_imports(&machines, || {}).await;
+}
+
+/// Each program continues the backup of the other one, and restores from it.
+#[tokio::test]
+#[ignore = "needs Mailpit and the released programs"]
+async fn a_continuous_backup_is_restored_whole_after_an_upgrade_and_a_rollback() {
+    let machines = Machines::set_up(1).await;
+    let company = start_release(&machines).await;
+    let restore = recipe(BACKUPS, "throng store restore").replace("--at \"yesterday 14:05\"", "");
+    for (throng, desk) in [("throng".to_owned(), CURRENT.to_owned()), (released("throng"), released("desk"))]
+    {
+        back_up_a_ticket(&machines, &company).await;
+        machines.kill_all();
+        machines.start(0, &desk).await;
+        back_up_a_ticket(&machines, &company).await;
+        machines.lose_disk();
+        machines.run(&restore.replacen("throng", &throng, 1)).await;
+        machines.start(0, &desk).await;
+        audit(&machines, &company, TICKETS).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs two idle processors, Mailpit and the released programs"]
+async fn three_nodes_are_upgraded_in_turn_and_rolled_back_while_agents_work() {
+    let machines = Machines::set_up(3).await;
+    let company = start_release(&machines).await;
+    grow(&machines, 1..3, &released("desk")).await;
+    for desk in [CURRENT, &released("desk")] {
+        company.work_during(machines.deploy(desk)).await;
+        audit(&machines, &company, TICKETS).await;
+    }
+    assert_eq!(mirror_builds(&machines), 3);
+}
+
+/// No setting names the voters or the second shard: only the store's layout has them.
+#[tokio::test]
+#[ignore = "needs two idle processors, Mailpit and the released programs"]
+async fn a_grown_layout_opens_whole_after_an_upgrade_and_a_rollback() {
+    let machines = Machines::set_up(6).await;
+    let company = start_release(&machines).await;
+    grow(&machines, 1..6, &released("desk")).await;
+    for desk in [CURRENT, &released("desk")] {
+        company.handle_ticket().await;
+        machines.kill_all();
+        machines.start_all(0..6, desk).await;
+        let shards = machines.run("throng store shards").await;
+        assert!(shards.contains("512 on s2-"), "{shards}");
+        audit(&machines, &company, TICKETS).await;
+    }
+}
+
+/// Starts the first node of the release, and imports tickets.
+async fn start_release(machines: &Machines) -> Tenant<'_> {
+    machines.start(0, &released("desk")).await;
+    let company = Tenant::sign_up(machines, "company").await;
+    begin_import(&company, 0..TICKETS).await;
+    finish_import(&company, TICKETS).await;
+    company
+}
+
+/// Each program is killed when it has stored the file of an import. The next program reads that file.
+async fn replace_during_imports(machines: &Machines, check_files: impl Fn()) {
+    let company = start_release(machines).await;
+    let mut old_tickets = TICKETS;
+    for desk in [CURRENT, &released("desk")] {
+        company.handle_ticket().await;
+        begin_import(&company, old_tickets..old_tickets + TICKETS).await;
+        old_tickets += TICKETS;
+        machines.kill_all();
+        check_files();
+        machines.start(0, desk).await;
+        finish_import(&company, TICKETS).await;
+        audit(machines, &company, old_tickets).await;
+    }
+    assert_eq!(mirror_builds(machines), 1);
+}
+
+/// Handles a ticket, and waits for a restore point that has it with its comment.
+async fn back_up_a_ticket(machines: &Machines, company: &Tenant<'_>) {
+    let subject = company.handle_ticket().await;
+    until("the ticket is in the backup", async || {
+        let export = r#"throng store export point --from "$URL" --key ~/backup.key"#;
+        let tickets = machines.try_run(0, &format!("{export} && cat point/states/tickets.jsonl")).await;
+        drop(fs::remove_dir_all(machines.path("point")));
+        let tickets = String::from_utf8(tickets.stdout).unwrap();
+        tickets.lines().any(|line| line.contains(&subject) && line.contains(r#""comments":1"#))
+    })
+    .await;
+}
+
+/// A node that cannot use its mirror's file builds a new one.
+fn mirror_builds(machines: &Machines) -> usize {
+    fs::read_to_string(machines.path("log")).unwrap().matches("building the mirror").count()
+}
+
+fn released(name: &str) -> String {
+    released_program(&released_version(), name).display().to_string()
+}
