@@ -13,10 +13,10 @@ use crate::{
 pub(crate) const RUN_SCALE: &str = "run --profile optimized --package throng-scale --bin bench-scale --";
 const RUN_SHARDS: &str = "run --profile optimized --package throng-shard-tests --bin bench-shards --";
 const RUN_LIVE: &str = "run --profile optimized --package throng-live-bench --";
-const RUN_OTHERS: &str =
-    "run --quiet --release --manifest-path bench/Cargo.toml --target-dir target/bench --";
+pub(crate) const RUN_OTHERS: &str =
+    "run --quiet --profile bench --package throng-bench --target-dir target/bench --";
 
-/// Runs the benchmarks. All but `live`, `scale` and `shards` are a workspace of their own.
+/// Runs the benchmarks.
 pub(crate) fn run(arguments: &[String]) -> ExitCode {
     let asks_for_help = arguments.iter().any(|argument| argument == "--help" || argument == "-h");
     if !asks_for_help && let Err(reason) = prepare(arguments) {

@@ -243,7 +243,10 @@ mod tests {
     #[test]
     fn an_unknown_step_is_refused_with_the_known_ones() {
         let complaint = parsed("test --only lints").unwrap_err();
-        assert!(complaint.starts_with("there is no step `lints`; there are format, lint, "), "{complaint}");
+        assert!(
+            complaint.starts_with("there is no step `lints`; there are format, build, lint, "),
+            "{complaint}"
+        );
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::{
     npm,
-    plan::{BUILD_PROGRAMS, Example, Profile},
+    plan::{Example, Profile, build_programs},
     server::Server,
     shell::Shell,
     summary::Outcome,
@@ -41,7 +41,7 @@ pub(crate) fn run(
 ) -> Outcome {
     let folder = workspace::root().join(example.folder()).join("e2e");
     let build = match profile {
-        Profile::Test => BUILD_PROGRAMS.to_owned(),
+        Profile::Test => build_programs(),
         Profile::Optimized => format!("build --package {} --profile {}", example.name(), profile.name()),
     };
     if let (_, Err(why)) = shell.run(&mut workspace::cargo(&build)) {

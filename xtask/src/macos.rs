@@ -7,7 +7,7 @@ use std::{env, path::Path, process::Command};
 
 use crate::{
     new_project::NewProject,
-    plan::{BUILD_PROGRAMS, Profile},
+    plan::{Profile, build_programs},
     shell::Shell,
     summary::Outcome,
     workspace::{self, cargo},
@@ -25,12 +25,15 @@ pub(crate) fn run(shell: &mut Shell) -> Outcome {
             format!("`rustup target add {TARGET}`, or name another toolchain in {TOOLCHAIN_VARIABLE}");
         return Outcome::Skipped(format!("no Rust for macOS: {advice}"));
     }
-    if let (_, Err(why)) = shell.run(&mut cargo(BUILD_PROGRAMS)) {
+    if let (_, Err(why)) = shell.run(&mut cargo(&build_programs())) {
         return Outcome::failed(why);
     }
     let throng = workspace::program(Profile::Test, "throng");
     match NewProject::create(shell, &throng, "--web --cluster --database") {
-        Ok(project) => shell.run_all([clippy(&workspace::root()), clippy(project.folder())]),
+        Ok(project) => {
+            // The benchmarks run only on Linux.
+            shell.run_all([clippy(&workspace::root(), &["throng-bench"]), clippy(project.folder(), &[])])
+        }
         Err(why) => Outcome::failed(why),
     }
 }
@@ -40,7 +43,7 @@ fn has_target() -> bool {
     printed.is_ok_and(|printed| Path::new(String::from_utf8_lossy(&printed.stdout).trim()).is_dir())
 }
 
-fn clippy(folder: &Path) -> Command {
+fn clippy(folder: &Path, excluded: &[&str]) -> Command {
     let mut command = toolchain_command("cargo-clippy");
     command.args([
         "clippy",
@@ -51,6 +54,7 @@ fn clippy(folder: &Path) -> Command {
         "--target",
         TARGET,
     ]);
+    command.args(excluded.iter().flat_map(|package| ["--exclude", package]));
     command.arg("--config").arg(workspace::root().join("xtask/macos.toml")).args(["--", "-D", "warnings"]);
     command.current_dir(folder).env("CARGO_TARGET_DIR", workspace::target().join("macos"));
     command

@@ -1,14 +1,13 @@
 //! The steps of each command, as data: their commands and the programs they need.
 //!
 //! ```text
-//! check           format, lint, build, tests                          needs only Rust
+//! check           format, build, lint, tests                          needs only Rust
 //! test            check; each real server once, one chaos run, loom   what CI runs
 //! release-check   slow tests, repeats, the release promise, packages  before a release
 //! soak            the long and large versions, from new seeds         in parts after a change
 //! ```
 //!
-//! Commands of tests name the whole workspace ([`invocation::workspace`]). Another selection of packages has
-//! other features of dependencies, and cargo would build them again.
+//! All unoptimised tests share one build ([`TEST_BUILD`]).
 
 mod check;
 mod erlang_releases;
@@ -20,11 +19,11 @@ mod sharded_rules;
 mod soak;
 mod test;
 
-use std::time::Duration;
+use std::{fmt, time::Duration};
 
 pub(crate) use self::{
     check::check_plan,
-    invocation::{BUILD_PROGRAMS, Invocation, Program},
+    invocation::{Invocation, Program, TEST_BUILD, build_programs},
     release_check::release_check_plan,
     soak::soak_plan,
     test::test_plan,
@@ -37,8 +36,14 @@ const HANG_LIMIT: Duration = Duration::from_mins(10);
 /// The steps of a run, by how they share the machine.
 #[derive(Debug)]
 pub(crate) struct Plan {
-    /// They run first, one after the other. They lock cargo's build folder, or have deadlines.
+    /// What the whole run takes in a fresh clone.
+    pub(crate) estimate: Option<Estimate>,
+    /// They run first, one after the other, because they lock cargo's build folder.
     pub(crate) alone: Vec<Step>,
+    /// They run next, one after the other, and have to get a processor whenever they ask for it.
+    pub(crate) timed: Vec<Step>,
+    /// They run beside the timed steps, at a low priority.
+    pub(crate) background: Vec<Step>,
     /// They keep all processors busy, so only one of them runs while waiting steps are left.
     pub(crate) busy: Vec<Step>,
     /// They mostly wait for servers and timers, and run beside the busy steps.
@@ -49,9 +54,35 @@ pub(crate) struct Plan {
     pub(crate) hang_limit: Duration,
 }
 
+/// The time on two cores, and the size of `target` afterwards.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Estimate {
+    minutes: u32,
+    gigabytes: u32,
+}
+
+impl fmt::Display for Estimate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Estimate { minutes, gigabytes } = self;
+        write!(
+            f,
+            "In a fresh clone, this takes about {minutes} minutes on two cores of 2.8 GHz, and {gigabytes} GB of disk."
+        )
+    }
+}
+
 impl Plan {
     fn in_turn(steps: Vec<Step>, hang_limit: Duration) -> Plan {
-        Plan { alone: steps, busy: Vec::new(), waiting: Vec::new(), last: Vec::new(), hang_limit }
+        Plan {
+            estimate: None,
+            alone: steps,
+            timed: Vec::new(),
+            background: Vec::new(),
+            busy: Vec::new(),
+            waiting: Vec::new(),
+            last: Vec::new(),
+            hang_limit,
+        }
     }
 
     /// The steps named in `only`, one after the other; the whole plan when none is named.
@@ -59,7 +90,9 @@ impl Plan {
         if only.is_empty() {
             return self;
         }
-        let steps = self.alone.into_iter().chain(self.busy).chain(self.waiting).chain(self.last);
+        let steps = [self.alone, self.timed, self.background, self.busy, self.waiting, self.last]
+            .into_iter()
+            .flatten();
         let named = steps.filter(|step| only.iter().any(|name| step.is_named(name)));
         Plan::in_turn(named.collect(), self.hang_limit)
     }
@@ -69,7 +102,9 @@ impl Plan {
     }
 
     pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
-        self.alone.iter().chain(&self.busy).chain(&self.waiting).chain(&self.last)
+        [&self.alone, &self.timed, &self.background, &self.busy, &self.waiting, &self.last]
+            .into_iter()
+            .flatten()
     }
 }
 
@@ -94,6 +129,8 @@ impl Step {
 pub(crate) enum Work {
     /// Runs commands, each of them even when one before it failed.
     Checks(Vec<Invocation>),
+    /// Runs cargo commands, and fails if one of them prints a warning.
+    WithoutWarnings(Vec<Invocation>),
     /// Runs commands that report tests; a run that finds no test is a failure.
     Tests(Vec<Invocation>),
     /// Runs tests with cargo-nextest where it is installed, and the same tests without it elsewhere.
@@ -254,7 +291,7 @@ mod tests {
     #[test]
     fn releases_are_checked_together_or_alone() {
         let selected = |name: &str| names(&release_check_plan().select(&[name.to_owned()]));
-        assert_eq!(selected("released").len(), 4);
+        assert_eq!(selected("released").len(), 5);
         assert_eq!(selected("released@0.1.3"), ["released@0.1.3"]);
     }
 
@@ -271,6 +308,12 @@ mod tests {
             assert!(!format!("{:?}", step.work).contains("--include-ignored"), "{}", step.name);
             assert!(!step.needs.contains(&Tool::CargoDeny), "{}", step.name);
         }
+    }
+
+    #[test]
+    fn the_alias_for_single_tests_shares_the_build_of_the_steps() {
+        let alias = format!("test-workspace = \"test {TEST_BUILD}\"");
+        assert!(include_str!("../../.cargo/config.toml").contains(&alias));
     }
 
     #[test]

@@ -25,6 +25,9 @@ const LANES_MAX: usize = 3;
 /// Installs what the steps need, and runs all of them, also after a failure.
 pub(crate) fn all(plan: &Plan, verbosity: Verbosity) -> ExitCode {
     let started = Instant::now();
+    if let Some(estimate) = plan.estimate {
+        println!("{estimate}\n");
+    }
     if !plan.last.is_empty() {
         // The last steps read the logs, and must not find those of an earlier run.
         drop(fs::remove_dir_all(workspace::logs()));
@@ -38,6 +41,11 @@ pub(crate) fn all(plan: &Plan, verbosity: Verbosity) -> ExitCode {
     println!("The output of each step is in {}\n\n{}", workspace::logs().display(), summary::HEADING);
 
     let mut rows: Vec<Row> = plan.alone.iter().map(|step| run.step(step)).collect();
+    thread::scope(|scope| {
+        let background = scope.spawn(|| Vec::from_iter(plan.background.iter().map(|step| run.step(step))));
+        rows.extend(plan.timed.iter().map(|step| run.step(step)));
+        rows.extend(background.join().expect("a step does not panic"));
+    });
     let lanes = thread::available_parallelism().map_or(1, |cores| cores.get() / 2).min(LANES_MAX);
     rows.extend(side_by_side::run(&plan.busy, &plan.waiting, lanes, |step| run.step(step)));
     let is_complete = rows.iter().all(|row| matches!(row.outcome, Outcome::Passed(_)));
@@ -113,6 +121,10 @@ fn not_run(step: &Step, outcome: Outcome) -> Row {
 fn perform(shell: &mut Shell, work: &Work, step: &Step) -> Outcome {
     match work {
         Work::Checks(commands) => shell.run_all(commands.iter().map(command)),
+        Work::WithoutWarnings(commands) => match shell.run_all(commands.iter().map(command)) {
+            Outcome::Passed(_) if shell.has_warnings() => Outcome::failed("the build has warnings"),
+            outcome => outcome,
+        },
         Work::Tests(commands) => run_tests(shell, commands),
         Work::Nextest { nextest, plain } => {
             let is_usable = shell::succeeds(&mut workspace::cargo("nextest show-config version"));
@@ -153,6 +165,7 @@ fn run_tests<'a>(shell: &mut Shell, commands: impl IntoIterator<Item = &'a Invoc
 fn command(invocation: &Invocation) -> Command {
     let mut command = match invocation.program {
         Program::Cargo => workspace::cargo(""),
+        Program::CargoAtLowPriority => workspace::cargo_at_low_priority(),
         Program::CargoDeny => Command::new(Tool::CargoDeny.find().unwrap_or_default()),
         Program::CargoNightly => nightly(),
         Program::Micromamba => Command::new("micromamba"),

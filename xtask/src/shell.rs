@@ -12,7 +12,7 @@ use crate::{
     process::{self, HangLimit, Line},
     status_line,
     summary::Outcome,
-    tally::{Tally, failed_test, is_progress},
+    tally::{Tally, failed_test, is_progress, is_warning},
 };
 
 /// How many failed tests the error of a command names.
@@ -35,13 +35,14 @@ pub(crate) struct Shell {
     verbosity: Verbosity,
     hang_limit: HangLimit,
     processor_time: Duration,
+    has_warnings: bool,
 }
 
 impl Shell {
     /// Its commands are killed if no test ends and no crate is built for `hang_limit`.
     pub(crate) fn new(step: &'static str, log: File, verbosity: Verbosity, hang_limit: Duration) -> Shell {
         let hang_limit = HangLimit { time: hang_limit, is_progress };
-        Shell { step, log, verbosity, hang_limit, processor_time: Duration::ZERO }
+        Shell { step, log, verbosity, hang_limit, processor_time: Duration::ZERO, has_warnings: false }
     }
 
     /// Runs a command. The error has its command line and the first tests that failed, with their panics.
@@ -53,6 +54,12 @@ impl Shell {
         status_line::show(self.step, &line);
         // Colours would hide the lines that are counted.
         command.stderr(Stdio::piped()).env("CARGO_TERM_COLOR", "never");
+        // Each test process with an intended panic would read the symbols of its program.
+        command.env("RUST_BACKTRACE", "0");
+        if cfg!(target_os = "linux") {
+            // The allocator of rustc then uses huge pages, which saves page faults.
+            command.env("MALLOC_CONF", "thp:always,metadata_thp:always");
+        }
         // The test harness prints a panic to the standard output, or with `--nocapture` to the standard
         // error.
         let (mut captured, mut uncaptured) = (Panics::default(), Panics::default());
@@ -62,6 +69,7 @@ impl Shell {
                 Line::Stderr(line) => (line, &mut uncaptured),
             };
             tally.read_line(&line);
+            self.has_warnings |= is_warning(&line);
             panics.read_line(&line);
             failed_tests.extend(failed_test(&line).map(str::to_owned));
             self.print(&line);
@@ -97,6 +105,11 @@ impl Shell {
         } else if is_progress(line) {
             status_line::show(self.step, line);
         }
+    }
+
+    /// Whether cargo has reported warnings about the code of a crate, in one of the commands so far.
+    pub(crate) fn has_warnings(&self) -> bool {
+        self.has_warnings
     }
 
     /// The processor time of the commands so far.

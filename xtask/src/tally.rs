@@ -50,6 +50,12 @@ pub(crate) fn is_progress(line: &str) -> bool {
     is_routine(line) || failed_test(line).is_some()
 }
 
+/// Whether the line ends the compiler's warnings about a crate. Cargo's own, as about the network, do not
+/// count.
+pub(crate) fn is_warning(line: &str) -> bool {
+    line.starts_with("warning: `") && line.contains(") generated ")
+}
+
 /// The number that stands right before `label`, as in `ok. 12 passed; 0 failed`.
 fn count_before(text: &str, label: &str) -> u64 {
     let Some(end) = text.find(label) else { return 0 };
@@ -73,6 +79,12 @@ mod tests {
             tally.read_line(line);
         }
         tally
+    }
+
+    #[test]
+    fn only_warnings_about_code_count() {
+        assert!(is_warning("warning: `throng-web` (lib test) generated 2 warnings (1 duplicate)"));
+        assert!(!is_warning("warning: spurious network error (3 tries remaining)"));
     }
 
     #[test]

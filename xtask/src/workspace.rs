@@ -2,6 +2,7 @@
 
 use std::{
     env,
+    ffi::OsString,
     fs::{self, File},
     path::{Path, PathBuf},
     process::Command,
@@ -48,8 +49,25 @@ pub(crate) fn create_log(name: &str) -> Result<(PathBuf, File), String> {
 /// A command of the cargo that runs this program, so that a chosen toolchain stays chosen. It runs in the
 /// root.
 pub(crate) fn cargo(words: &str) -> Command {
-    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.args(words.split_whitespace()).current_dir(root());
+    let mut command = in_root(cargo_path());
+    command.args(words.split_whitespace());
+    command
+}
+
+/// The same, without arguments. It gets only the processor time that other programs leave.
+pub(crate) fn cargo_at_low_priority() -> Command {
+    let mut command = in_root("nice".into());
+    command.args(["-n", "19"]).arg(cargo_path());
+    command
+}
+
+fn cargo_path() -> OsString {
+    env::var_os("CARGO").unwrap_or_else(|| "cargo".into())
+}
+
+fn in_root(program: OsString) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(root());
     // `cargo run` has set these for this program. Build scripts that watch them would run again after each
     // change.
     let own = env::vars_os().map(|(name, _)| name).filter(|name| {

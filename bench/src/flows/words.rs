@@ -54,7 +54,9 @@ fn add(counts: &mut Counts, text: &str) {
 
 fn merge(first: Counts, second: Counts) -> Counts {
     let (mut larger, smaller) = if first.len() < second.len() { (second, first) } else { (first, second) };
-    smaller.into_iter().for_each(|(word, count)| *larger.entry(word).or_default() += count);
+    for (word, count) in smaller {
+        *larger.entry(word).or_default() += count;
+    }
     larger
 }
 

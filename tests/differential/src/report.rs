@@ -20,7 +20,7 @@ pub(crate) fn difference<F: Family>(
     let mut text = format!("{name}, seed {seed}. Replay it:\n");
     let _ = writeln!(
         text,
-        "    DIFFERENTIAL_SEED={seed} cargo test --workspace --all-features --test otp -- --ignored --exact {name} --nocapture\n"
+        "    DIFFERENTIAL_SEED={seed} cargo test-workspace --test otp -- --ignored --exact {name} --nocapture\n"
     );
     match smallest {
         Some(smallest) => {

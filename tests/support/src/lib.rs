@@ -46,7 +46,7 @@ pub use self::{
     rerun::{current_test, in_own_program, on_own_threads, rerun},
     rng::{Rng, first_seed, seed, variable},
     s3::S3Server,
-    system::{free_port, signal},
+    system::{SAME_COMPILER, free_port, signal},
     wait::{HANG, eventually, eventually_blocking, soon, until},
 };
 #[cfg(all(feature = "postgres", unix))]

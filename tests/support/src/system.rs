@@ -8,6 +8,10 @@ use std::{
     sync::Mutex,
 };
 
+/// Cargo's arguments for the compiler of this test. With another, cargo would build the workspace again.
+pub const SAME_COMPILER: &[&str] =
+    if cfg!(clippy) { &["--config", "build.rustc-workspace-wrapper='clippy-driver'"] } else { &[] };
+
 /// They are below the ports that the system assigns.
 const PORTS: Range<u16> = 20_000..32_000;
 const BLOCK_SIZE: u16 = 50;

@@ -1,8 +1,14 @@
 //! The command lines of steps.
 
-/// Cargo's arguments that build the `throng` command and the examples. With `--examples`, dependencies have
-/// the same features as in the tests.
-pub(crate) const BUILD_PROGRAMS: &str = "build --workspace --all-features --profile test --bins --examples";
+/// Cargo's arguments for the one build of all tests, as in the alias `test-workspace`.
+///
+/// Another selection of packages would have other features of dependencies. clippy is the compiler, because a
+/// pass of its own would check all crates and their dependencies a second time.
+pub(crate) const TEST_BUILD: &str =
+    "--workspace --all-features --config build.rustc-workspace-wrapper='clippy-driver'";
+
+/// The programs that steps start by their path. Cargo builds the others with the tests of their package.
+const PROGRAMS: &str = "bank board carts chat conformance delivery desk orders throng throng-live-tests trouble with-elixir words";
 
 /// Functions of this name are no tests, but the programs that tests start.
 const SKIP_CHILDREN: &str = "--skip run_as_child";
@@ -19,6 +25,8 @@ pub(crate) struct Invocation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Program {
     Cargo,
+    /// Gets only the processor time that other programs leave.
+    CargoAtLowPriority,
     CargoDeny,
     /// Found on the path rather than taken from this build, because it names another toolchain.
     CargoNightly,
@@ -45,6 +53,12 @@ impl Invocation {
         command.any(|word| ["test", "nextest", "--test"].contains(&word.as_str()))
     }
 
+    pub(super) fn at_low_priority(mut self) -> Invocation {
+        assert_eq!(self.program, Program::Cargo);
+        self.program = Program::CargoAtLowPriority;
+        self
+    }
+
     pub(super) fn inside(mut self, directory: &'static str) -> Invocation {
         self.directory = directory;
         self
@@ -55,9 +69,20 @@ pub(super) fn cargo(words: &str) -> Invocation {
     Invocation::new(Program::Cargo, words)
 }
 
-/// A cargo command for all packages with all their features, which is the selection that every step builds.
+/// A cargo command in [the one build of all tests](TEST_BUILD).
 pub(super) fn workspace(command: &str, words: &str) -> Invocation {
-    cargo(&format!("{command} --workspace --all-features {words}"))
+    cargo(&format!("{command} {TEST_BUILD} {words}"))
+}
+
+/// `cargo test` for the same packages, optimised.
+pub(super) fn optimized_workspace(words: &str) -> Invocation {
+    cargo(&format!("test --workspace --all-features --profile optimized {words}"))
+}
+
+/// Cargo's arguments that build the `throng` command and the examples. With `--examples`, dependencies have
+/// the same features as in the tests.
+pub(crate) fn build_programs() -> String {
+    format!("build {TEST_BUILD} --profile test --examples --bin {}", PROGRAMS.replace(' ', " --bin "))
 }
 
 /// The tests of one test program that the step `tests` leaves out. Their output comes last, so that the log
@@ -78,12 +103,7 @@ pub(super) fn test_program(name: &str, words: &str) -> Invocation {
 
 /// The same, optimised.
 pub(super) fn optimized(name: &str, words: &str) -> Invocation {
-    workspace(
-        "test",
-        &format!(
-            "--profile optimized --test {name} -- --include-ignored --nocapture {SKIP_CHILDREN} {words}"
-        ),
-    )
+    optimized_workspace(&format!("--test {name} -- --include-ignored --nocapture {SKIP_CHILDREN} {words}"))
 }
 
 /// The models of the scheduler's lock-free parts. Each further preemption multiplies the interleavings.

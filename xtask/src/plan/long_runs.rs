@@ -2,7 +2,7 @@
 
 use super::{
     Step, Work, in_network_namespaces,
-    invocation::{BUILD_PROGRAMS, cargo, ignored_tests},
+    invocation::{build_programs, cargo, ignored_tests},
     sharded_rules,
 };
 use crate::tools::Tool;
@@ -92,7 +92,7 @@ pub(super) fn steps() -> Vec<Step> {
             about: "one program becomes three, six and three under calls and jobs, and moves to PostgreSQL; an overloaded store grows",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![
-                cargo(BUILD_PROGRAMS),
+                cargo(&build_programs()),
                 ignored_tests("shards", "--test-threads 1 growth::"),
             ]),
         },
@@ -101,7 +101,7 @@ pub(super) fn steps() -> Vec<Step> {
             about: "the bank gets a second shard and retires it, and no payment fails",
             needs: &[],
             work: Work::Tests(vec![
-                cargo(BUILD_PROGRAMS),
+                cargo(&build_programs()),
                 ignored_tests("bank", "--test-threads 1 shards::"),
             ]),
         },
@@ -109,7 +109,7 @@ pub(super) fn steps() -> Vec<Step> {
             name: "delivery",
             about: "three delivery nodes take orders through kills, a wiped disk, a deploy, its rollback, a second shard and a restore: the provider's books agree",
             needs: &[],
-            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("delivery", "operations::")]),
+            work: Work::Tests(vec![cargo(&build_programs()), ignored_tests("delivery", "operations::")]),
         },
         Step {
             name: "upgrades",
@@ -130,13 +130,13 @@ pub(super) fn steps() -> Vec<Step> {
             name: "carts",
             about: "the shop of the example keeps carts, stock and invoices through kills, on one node, three nodes and PostgreSQL; it takes over released carts, and backups move it",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("shop", "--skip released::")]),
+            work: Work::Tests(vec![cargo(&build_programs()), ignored_tests("shop", "--skip released::")]),
         },
         Step {
             name: "bank",
             about: "the bank of the example loses and repeats no transfer on PostgreSQL while its nodes are killed",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("bank", "kills::")]),
+            work: Work::Tests(vec![cargo(&build_programs()), ignored_tests("bank", "kills::")]),
         },
         Step {
             name: "stores",

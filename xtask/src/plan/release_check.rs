@@ -26,10 +26,12 @@ pub(super) fn released_steps() -> Vec<Step> {
     let step = |name: &'static str| Step {
         name,
         about: "programs of this release still compile, its files and stores open, and its clusters are upgraded and rolled back",
-        needs: &[Tool::Node, Tool::Npm, Tool::Postgres, Tool::Redis],
+        needs: &[Tool::Mailpit, Tool::Node, Tool::Npm, Tool::Postgres, Tool::Redis],
         work: Work::Released(name.trim_start_matches("released@")),
     };
-    Vec::from(["released@0.1.0", "released@0.1.1", "released@0.1.2", "released@0.1.3"].map(step))
+    Vec::from(
+        ["released@0.1.0", "released@0.1.1", "released@0.1.2", "released@0.1.3", "released@0.1.4"].map(step),
+    )
 }
 
 fn package_steps() -> Vec<Step> {
@@ -85,7 +87,9 @@ fn package_steps() -> Vec<Step> {
             name: "rustdoc",
             about: "the API documentation of all crates builds without a warning",
             needs: &[],
-            work: Work::Checks(vec![workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings")]),
+            work: Work::Checks(vec![
+                cargo("doc --workspace --all-features --no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
+            ]),
         },
         Step {
             name: "plain",

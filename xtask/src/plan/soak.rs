@@ -4,10 +4,16 @@ use std::{env, time::Duration};
 
 use super::{
     Example, Invocation, Plan, Profile, Step, Work, in_network_namespaces,
-    invocation::{BUILD_PROGRAMS, cargo, cargo_nightly, loom, optimized, test_program, workspace},
+    invocation::{
+        build_programs, cargo, cargo_nightly, loom, optimized, optimized_workspace, test_program, workspace,
+    },
     release_check::released_steps,
 };
-use crate::{autobahn::Extent, bench::RUN_SCALE, tools::Tool};
+use crate::{
+    autobahn::Extent,
+    bench::{RUN_OTHERS, RUN_SCALE},
+    tools::Tool,
+};
 
 const FIRST_SEED: &str = "THRONG_FIRST_SEED";
 
@@ -57,18 +63,10 @@ fn build_steps() -> Vec<Step> {
             work: Work::Site,
         },
         Step {
-            name: "bench",
-            about: "the benchmarks build and their own tests pass",
-            needs: &[],
-            work: Work::Tests(vec![cargo("test --manifest-path bench/Cargo.toml --target-dir target/bench")]),
-        },
-        Step {
             name: "instructions",
-            about: "the instruction counts of a cast, a call, a remote cast, a broadcast and a durable call have not grown by a tenth",
+            about: "in an optimised build, the instruction counts of a cast, a call, a remote cast, a broadcast and a durable call have not grown by a tenth",
             needs: &[Tool::Valgrind],
-            work: Work::Checks(vec![cargo(
-                "run --release --manifest-path bench/Cargo.toml --target-dir target/bench -- instructions",
-            )]),
+            work: Work::Checks(vec![cargo(&format!("{RUN_OTHERS} instructions"))]),
         },
     ]
 }
@@ -86,7 +84,7 @@ fn decoder_steps(time: u32) -> Vec<Step> {
             about: "unit tests at full size: properties with thousands of generated cases each, a million keys and tokens",
             needs: &[],
             work: Work::Tests(vec![
-                workspace("test", "--profile optimized --lib")
+                optimized_workspace("--lib")
                     .with("PROPTEST_CASES", 2_000)
                     .with("PROPTEST_RNG_SEED", new_seed()),
             ]),
@@ -314,7 +312,7 @@ fn load_steps(time: u32) -> Vec<Step> {
             work: Work::Tests(vec![
                 workspace("test", "--test stores -- --include-ignored --test-threads 2 four_feeds")
                     .with("THRONG_SOAK", 1),
-                cargo(BUILD_PROGRAMS),
+                cargo(&build_programs()),
                 workspace("test", "--test bank -- --include-ignored --test-threads 1 --nocapture kills::")
                     .with("THRONG_SOAK", 1),
             ]),
@@ -436,9 +434,7 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             name: "members",
             about: "five simulated nodes for ten minutes, with cuts, pauses and restarts, from 300 seeds",
             needs: &[],
-            work: Work::Tests(vec![
-                workspace("test", "--profile optimized --lib k10_").with("THRONG_SEEDS", 300),
-            ]),
+            work: Work::Tests(vec![optimized_workspace("--lib k10_").with("THRONG_SEEDS", 300)]),
         },
         Step {
             name: "routing",
@@ -558,9 +554,7 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             name: "calls",
             about: "a million calls to another node whose callers give up at random times: no reply reaches another call",
             needs: &[],
-            work: Work::Tests(vec![
-                workspace("test", "--profile optimized --lib k4_no_reply").with("THRONG_CALLS", 1_000_000),
-            ]),
+            work: Work::Tests(vec![optimized_workspace("--lib k4_no_reply").with("THRONG_CALLS", 1_000_000)]),
         },
         Step {
             name: "faults",

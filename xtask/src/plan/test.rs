@@ -1,34 +1,40 @@
 //! The steps of `cargo xtask test`: the checks, and tests that need other programs.
 
 use super::{
-    Example, HANG_LIMIT, Plan, Profile, Step, Work,
+    Estimate, Example, HANG_LIMIT, Plan, Profile, Step, Work,
     check::{checks_and_build, tests},
     in_network_namespaces,
-    invocation::{cargo, ignored_tests, loom, node, skipping},
+    invocation::{ignored_tests, loom, node, skipping},
     long_runs::{SLOW_INGESTION, SLOW_ON_BROKERS, SLOW_ON_POSTGRES},
 };
 use crate::tools::Tool;
 
 /// Everything that a change of any kind can break, each test at the smallest size that still finds faults.
 pub(crate) fn test_plan() -> Plan {
-    let mut alone = checks_and_build();
-    // In the build folder of the workspace, it reuses the dependencies that both have.
-    alone.push(Step {
-        name: "bench",
-        about: "clippy on the benchmarks, which are a workspace of their own",
-        needs: &[],
-        work: Work::Checks(vec![cargo(
-            "clippy --manifest-path bench/Cargo.toml --target-dir target --all-targets -- -D warnings",
-        )]),
-    });
-    alone.extend(steps_with_deadlines());
-    let last = vec![Step {
-        name: "rules",
-        about: "the logs of this run show a test of each rule",
-        needs: &[],
-        work: Work::Tests(vec![ignored_tests("architecture", "rules::")]),
-    }];
-    Plan { alone, busy: busy_steps(), waiting: waiting_steps(), last, hang_limit: HANG_LIMIT }
+    let last = vec![
+        Step {
+            name: "rules",
+            about: "the logs of this run show a test of each rule",
+            needs: &[],
+            work: Work::Tests(vec![ignored_tests("architecture", "rules::")]),
+        },
+        Step {
+            name: "fixtures",
+            about: "the logs of this run show that a fixture of each format of each release has opened",
+            needs: &[],
+            work: Work::Tests(vec![ignored_tests("architecture", "fixtures::")]),
+        },
+    ];
+    Plan {
+        estimate: Some(Estimate { minutes: 25, gigabytes: 10 }),
+        alone: checks_and_build(),
+        timed: steps_with_deadlines(),
+        background: background_steps(),
+        busy: busy_steps(),
+        waiting: waiting_steps(),
+        last,
+        hang_limit: HANG_LIMIT,
+    }
 }
 
 /// Their verdicts hold only if the machine runs their programs in time. A node that gets no processor for
@@ -50,10 +56,27 @@ fn steps_with_deadlines() -> Vec<Step> {
     ]
 }
 
+/// They only compute, so their results do not depend on the time that they get.
+fn background_steps() -> Vec<Step> {
+    vec![
+        Step {
+            name: "instructions",
+            about: "a call, and a durable call in memory and on one voter, take no more instructions than recorded",
+            needs: &[Tool::Valgrind],
+            work: Work::Tests(vec![ignored_tests("costs", "").at_low_priority()]),
+        },
+        Step {
+            name: "loom",
+            about: "the scheduler's lock-free parts under every interleaving with up to two preemptions",
+            needs: &[],
+            work: Work::Tests(vec![loom(2).at_low_priority()]),
+        },
+    ]
+}
+
 /// They build nothing in the workspace's build folder, whose lock would stop the waiting steps.
 fn busy_steps() -> Vec<Step> {
     vec![
-        tests(),
         Step {
             name: "new",
             about: "a project of `throng new` with all generators builds, runs as a cluster, restarts without a failed request, and has valid release files; wrong programs do not compile",
@@ -73,12 +96,8 @@ fn busy_steps() -> Vec<Step> {
                 ignored_tests("facade", "--skip release_check_"),
             ]),
         },
-        Step {
-            name: "loom",
-            about: "the scheduler's lock-free parts under every interleaving with up to two preemptions",
-            needs: &[],
-            work: Work::Tests(vec![loom(2)]),
-        },
+        // It comes last, because it can use the processors that the waiting steps leave at their end.
+        tests(),
     ]
 }
 
@@ -218,7 +237,7 @@ fn waiting_steps() -> Vec<Step> {
             name: "prometheus",
             about: "Prometheus reads the metrics and reports no problem",
             needs: &[Tool::Prometheus],
-            work: Work::Tests(vec![ignored_tests("scraped", "")]),
+            work: Work::Tests(vec![ignored_tests("metrics", "")]),
         },
         Step {
             name: "curl",

@@ -17,9 +17,14 @@ pub(super) fn apply(shell: &mut Shell, throng: &Path, project: &Path, words: &st
     let Some((edits, commands)) = printed.split_once("\n\nThen run:") else {
         return Err(format!("`throng generate {words}` has printed no steps: {}", output.status));
     };
-    // The first paragraphs are two headings and the created files.
-    for (file, steps) in edits.split("\n\n").skip(3).filter_map(|paragraph| paragraph.split_once('\n')) {
-        edit_file(&project.join(file), steps).map_err(|error| format!("{file}: {error}"))?;
+    if edits.contains("Edit them by hand") {
+        return Err(format!("`throng generate {words}` could not edit the project"));
+    }
+    // Up to 0.1.3, a generator only prints its edits, after two headings and the created files.
+    if !edits.contains("\nEdited:\n") {
+        for (file, steps) in edits.split("\n\n").skip(3).filter_map(|paragraph| paragraph.split_once('\n')) {
+            edit_file(&project.join(file), steps).map_err(|error| format!("{file}: {error}"))?;
+        }
     }
     for arguments in commands.lines().filter_map(|line| line.trim().strip_prefix("cargo add ")) {
         shell.run(cargo(&format!("add {arguments}")).current_dir(project)).1?;

@@ -4,7 +4,20 @@ use std::path::Path;
 
 use super::edit;
 
-/// Modules and programs that call a hook, themselves or in a helper that their tests share.
+/// The uses of hooks that have changed since a release.
+pub(super) struct Hooks {
+    /// Modules and programs that call a hook, themselves or in a helper that their tests share.
+    callers: &'static [&'static str],
+    /// Uses of hooks in files that other tests need: the file, the use, and its replacement.
+    single_uses: &'static [(&'static str, &'static str, &'static str)],
+}
+
+/// Each of these releases has only some of the files.
+pub(super) const UP_TO_0_1_3: Hooks = Hooks { callers: CALLERS, single_uses: SINGLE_USES };
+
+/// When you change a hook, add the files of 0.1.4 that no longer compile.
+pub(super) const OF_0_1_4: Hooks = Hooks { callers: &[], single_uses: &[] };
+
 const CALLERS: &[&str] = &[
     "crates/throng-durable/tests/durable/main.rs",
     "crates/throng-erlang/tests/erlang/frames.rs",
@@ -56,27 +69,28 @@ const CALLERS: &[&str] = &[
 /// Compiles as a module and as a program.
 const STUB: &str = "//! Left out.\n#[allow(dead_code)]\nfn main() {}\n";
 
-/// Uses of hooks in files that other tests need: the file, the use, and its replacement.
-const SINGLE_USES: [(&str, &str, &str); 4] = [
+const SINGLE_USES: &[(&str, &str, &str)] = &[
     ("crates/throng-cli/src/store/restore.rs", "::internals::", "::__private::"),
     ("tests/docs/src/lib.rs", "events::page()", "String::new()"),
     ("tests/support/src/store/snapshots.rs", " write_backup,", ""),
     ("tests/support/src/store/snapshots.rs", "write_backup(", "// write_backup("),
 ];
 
-/// Edits an unpacked release. Each release has only some of the files.
-pub(super) fn leave_out_callers(folder: &Path) -> Result<(), String> {
-    for file in CALLERS {
-        let path = folder.join(file);
-        if path.exists() {
-            edit(&path, |_| STUB.to_owned())?;
+impl Hooks {
+    /// Edits an unpacked release.
+    pub(super) fn leave_out_callers(&self, folder: &Path) -> Result<(), String> {
+        for file in self.callers {
+            let path = folder.join(file);
+            if path.exists() {
+                edit(&path, |_| STUB.to_owned())?;
+            }
         }
-    }
-    for (file, hook, replacement) in SINGLE_USES {
-        let path = folder.join(file);
-        if path.exists() {
-            edit(&path, |text| text.replace(hook, replacement))?;
+        for (file, hook, replacement) in self.single_uses {
+            let path = folder.join(file);
+            if path.exists() {
+                edit(&path, |text| text.replace(hook, replacement))?;
+            }
         }
+        Ok(())
     }
-    Ok(())
 }

@@ -4,6 +4,8 @@
 //! Its examples and tests are compiled, and the examples of its guide run. Some of its programs are also
 //! built as they were: they write files and rows that the current ones open, run beside them in a cluster,
 //! and generate projects.
+//!
+//! All of these builds reuse the dependencies that the current workspace has built ([`shared_build`]).
 
 mod generators;
 mod hooks;
@@ -17,12 +19,14 @@ use std::{
     process::Command,
 };
 
-use self::releases::{RELEASES, Release};
+use self::releases::{Project, RELEASES, Release};
 use crate::{
     new_project::NewProject,
-    plan::{BUILD_PROGRAMS, Profile},
+    npm,
+    plan::{Profile, TEST_BUILD, build_programs},
     shell::{self, Shell},
     summary::Outcome,
+    tools::Tool,
     workspace::{self, cargo},
 };
 
@@ -36,20 +40,30 @@ pub(crate) fn run(shell: &mut Shell, version: &str) -> Outcome {
 
 impl Release {
     fn check(&self, shell: &mut Shell) -> Result<Outcome, String> {
-        self.build_programs(shell)?;
+        self.build_old_programs(shell)?;
         let mut commands = self.data_and_protocols();
 
         let folder = self.unpack(shell, "on-current-crates")?;
         manifests::use_current_crates(&folder, self)?;
         shared_build::join(&folder)?;
-        hooks::leave_out_callers(&folder)?;
-        let check = format!("check --workspace --all-targets --keep-going {}", self.features);
+        self.hooks.leave_out_callers(&folder)?;
+        self.install_npm_packages(&folder)?;
+        let check = format!("check --profile test --workspace --all-targets --keep-going {}", self.features);
         let guide = format!("test --package {} {}", shared_build::PACKAGE, self.guide);
-        commands.extend([&check, &guide].map(|words| on_current_crates(&folder, words)));
+        commands.extend([&check, &guide].map(|words| shared_build::cargo_in(&folder, words)));
 
-        let projects = self.generate_projects(shell)?;
-        for project in &projects {
-            commands.push(on_current_crates(project.folder(), "check --workspace --all-targets"));
+        // Their folders have to outlive the commands.
+        let mut projects = Vec::new();
+        for project in self.projects {
+            let project = self.generate(shell, project)?;
+            let check = "check --profile test --workspace --all-targets";
+            commands.push(shared_build::cargo_in(project.folder(), check));
+            projects.push(project);
+        }
+        for project in self.tested_projects {
+            let project = self.generate(shell, project)?;
+            commands.push(prepare_tests(shell, project.folder(), &folder)?);
+            projects.push(project);
         }
         commands.extend(self.api_comparison(shell));
         Ok(shell.run_all(commands))
@@ -59,12 +73,12 @@ impl Release {
     fn data_and_protocols(&self) -> Vec<Command> {
         let mut commands = Vec::new();
         if !self.programs.is_empty() {
-            commands.push(cargo(BUILD_PROGRAMS));
+            commands.push(cargo(&build_programs()));
         }
         for (program, filter) in self.tests {
             let options = "--include-ignored --nocapture --test-threads 1";
-            let mut test =
-                cargo(&format!("test --workspace --all-features --test {program} -- {options} {filter}"));
+            let mut test = cargo(&format!("test {TEST_BUILD} --test {program} -- {options} {filter}"));
+            test.envs(Tool::Mailpit.find().map(|mailpit| ("MAILPIT", mailpit)));
             test.env("THRONG_RELEASED", folder("programs"));
             test.env("THRONG_RELEASED_VERSION", self.version);
             commands.push(test);
@@ -79,22 +93,17 @@ impl Release {
         commands
     }
 
-    fn generate_projects(&self, shell: &mut Shell) -> Result<Vec<NewProject>, String> {
+    /// Runs its `throng new` and its generators.
+    fn generate(&self, shell: &mut Shell, project: &Project) -> Result<NewProject, String> {
         let throng = self.program("throng");
-        let mut projects = Vec::new();
-        for &(options, generators) in self.projects {
-            let project = NewProject::create(shell, &throng, options)?;
-            for words in generators {
-                generators::apply(shell, &throng, project.folder(), words)?;
-            }
-            if !generators.is_empty() {
-                // `cargo add` locks the newest versions, whose releases must not change the result.
-                fs::copy(workspace::root().join("Cargo.lock"), project.folder().join("Cargo.lock"))
-                    .map_err(|error| format!("cannot copy Cargo.lock: {error}"))?;
-            }
-            projects.push(project);
+        let created = NewProject::create(shell, &throng, project.options)?;
+        for words in project.generators {
+            generators::apply(shell, &throng, created.folder(), words)?;
         }
-        Ok(projects)
+        shared_build::use_current_profiles(created.folder())?;
+        // `cargo add` locks the newest versions, whose releases must not change the result.
+        shared_build::use_current_versions(created.folder())?;
+        Ok(created)
     }
 
     fn api_comparison(&self, shell: &mut Shell) -> Option<Command> {
@@ -109,25 +118,33 @@ impl Release {
     }
 
     /// Builds its programs, unless an earlier run has done so: a released commit does not change.
-    fn build_programs(&self, shell: &mut Shell) -> Result<(), String> {
+    fn build_old_programs(&self, shell: &mut Shell) -> Result<(), String> {
         if self.programs.iter().all(|name| self.program(name).exists()) {
             return Ok(());
         }
+        // It stays, because unoptimised programs read their assets from there.
         let source = self.unpack(shell, "unchanged")?;
-        let mut build = cargo(&format!("build --locked --workspace --bin {}", self.programs.join(" --bin ")));
+        shared_build::use_current_profiles(&source)?;
+        self.install_npm_packages(&source)?;
         if self.programs.contains(&"room-node") {
             add_room_node(&source)
                 .map_err(|error| format!("cannot add room-node to the release: {error}"))?;
-            build.args(["--features", "throng/metrics"]);
         }
-        shell.run(build.current_dir(&source).env("CARGO_TARGET_DIR", source.join("target"))).1?;
+        // With an example, dependencies have the features of tests, as in the current workspace.
+        let build = "build --locked --workspace --all-features --profile test --example hello";
+        let build = format!("{build} --bin {}", self.programs.join(" --bin "));
+        shell.run(&mut shared_build::cargo_in(&source, &build)).1?;
         for name in self.programs {
-            let built = source.join("target/debug").join(name);
+            let built = shared_build::program(name);
             fs::create_dir_all(folder("programs").join(self.version))
                 .and_then(|()| fs::rename(&built, self.program(name)))
                 .map_err(|error| format!("cannot move {}: {error}", built.display()))?;
         }
-        fs::remove_dir_all(&source).map_err(|error| format!("{}: {error}", source.display()))
+        Ok(())
+    }
+
+    fn install_npm_packages(&self, source: &Path) -> Result<(), String> {
+        self.npm_folders.iter().try_for_each(|name| npm::install(&source.join(name)))
     }
 
     fn program(&self, name: &str) -> PathBuf {
@@ -144,7 +161,9 @@ impl Release {
         let mut pack = Command::new("git");
         pack.args(["archive", self.commit, "--output"]).arg(&archive).current_dir(workspace::root());
         shell.run(&mut pack).1.map_err(|why| format!("{why}; a shallow clone lacks the commit"))?;
-        shell.run(Command::new("tar").arg("-xf").arg(&archive).arg("-C").arg(&folder)).1?;
+        // With the times of their commit, cargo could take the build of another release for that of the
+        // files.
+        shell.run(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(&folder)).1?;
         Ok(folder)
     }
 }
@@ -163,11 +182,17 @@ fn add_room_node(source: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// A cargo command for released code that depends on the current crates. All of it shares one build folder.
-fn on_current_crates(source: &Path, words: &str) -> Command {
-    let mut command = cargo(words);
-    command.current_dir(source).env("CARGO_TARGET_DIR", folder("on-current-crates/target"));
-    command
+/// Returns the command that runs the tests of a generated project. They share the build of the release's
+/// guide.
+fn prepare_tests(shell: &mut Shell, project: &Path, release: &Path) -> Result<Command, String> {
+    shared_build::use_current_features(project, release)?;
+    shell
+        .run(Command::new("npm").args(["install", "--no-audit", "--ignore-scripts"]).current_dir(project))
+        .1?;
+    let mut test = shared_build::cargo_in(project, "test --lib");
+    // As its generators advise, because they write no lock file.
+    test.env("THRONG_SCHEMA", "update");
+    Ok(test)
 }
 
 fn edit(path: &Path, change: impl FnOnce(&str) -> String) -> Result<(), String> {

@@ -1,4 +1,9 @@
 //! The released commits, and what is checked of each.
+//!
+//! A stored format or a protocol is tested with the programs of the release that brought it. A later release
+//! repeats no such test, so it adds only the time of its own formats.
+
+use super::hooks::{self, Hooks};
 
 /// A commit that counts as released.
 pub(super) struct Release {
@@ -12,19 +17,53 @@ pub(super) struct Release {
     pub(super) guide: &'static str,
     /// What remains of its crate `throng`.
     pub(super) facade: &'static str,
+    pub(super) hooks: Hooks,
+    /// The folders whose programs and tests need their npm packages.
+    pub(super) npm_folders: &'static [&'static str],
     /// The programs that are built as they were.
     pub(super) programs: &'static [&'static str],
-    /// The current tests of its files and programs: a test program, and its filter.
+    /// The current tests of the formats that it brought: a test program, and its filter.
     pub(super) tests: &'static [(&'static str, &'static str)],
     /// The scripts in `examples/chat/e2e` that run its chat.
     pub(super) chat_scripts: &'static [&'static str],
-    /// The options of its `throng new` for each project, and the generators that then run in that project.
-    pub(super) projects: &'static [(&'static str, &'static [&'static str])],
+    /// The projects that have to compile, with the features of their own manifests.
+    pub(super) projects: &'static [Project],
+    /// The projects whose tests have to pass.
+    pub(super) tested_projects: &'static [Project],
     /// Whether `cargo semver-checks` compares the current API with it.
     pub(super) is_api_baseline: bool,
 }
 
-pub(super) const RELEASES: [Release; 4] = [FIRST, SECOND, THIRD, FOURTH];
+/// A project of a released `throng` command.
+pub(super) struct Project {
+    /// Those of `throng new`.
+    pub(super) options: &'static str,
+    /// The words of each `throng generate`.
+    pub(super) generators: &'static [&'static str],
+}
+
+pub(super) const RELEASES: [Release; 5] = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
+
+const PLAIN: Project = Project { options: "", generators: &[] };
+const CLUSTER: Project = Project { options: "--web --cluster", generators: &[] };
+const WORKSPACE: Project = Project { options: "--web --cluster --database --workspace", generators: &[] };
+const CLUSTER_WITH_GENERATORS: Project = Project {
+    generators: &["job SendReceipt", "accounts", "durable cart", "workflow check_out", "live board"],
+    ..CLUSTER
+};
+/// Its first record is public, and its second has owners.
+const APP: Project = Project {
+    options: "--app",
+    generators: &[
+        "record event title seats:int price:float",
+        "accounts",
+        "record note title body:text done:bool",
+        "job SendReceipt",
+        "durable cart",
+        "workflow check_out",
+        "live board",
+    ],
+};
 
 const FIRST: Release = Release {
     version: "0.1.0",
@@ -33,10 +72,13 @@ const FIRST: Release = Release {
     features: "--features released-throng-test/channels",
     guide: "--package released-throng --doc",
     facade: "#[cfg(doctest)]\npub mod guide;\n",
+    hooks: hooks::UP_TO_0_1_3,
+    npm_folders: &[],
     programs: &[],
     tests: &[("pubsub", "released::")],
     chat_scripts: &[],
     projects: &[],
+    tested_projects: &[],
     is_api_baseline: false,
 };
 
@@ -47,10 +89,13 @@ const SECOND: Release = Release {
     features: "--features released-throng-test/channels,released-throng-test/cluster",
     guide: "--package throng-docs examples::",
     facade: "",
+    hooks: hooks::UP_TO_0_1_3,
+    npm_folders: &[],
     programs: &["carts", "chat"],
     tests: &[("shop", "released:: --skip released_stores")],
     chat_scripts: &["released.mjs", "upgrade.mjs"],
     projects: &[],
+    tested_projects: &[],
     is_api_baseline: true,
 };
 
@@ -61,9 +106,11 @@ const THIRD: Release = Release {
     features: "--all-features",
     guide: "--package throng-docs --lib examples::",
     facade: "",
+    hooks: hooks::UP_TO_0_1_3,
+    npm_folders: &[],
     programs: &["bank", "carts", "chat", "durable-chaos-node", "room-node", "throng"],
     tests: &[
-        ("bank", "released:: --skip z16_"),
+        ("bank", "released:: --skip z16_ --skip u72_"),
         ("chaos", "released:: --skip released::workloads::"),
         ("programs", "released::"),
         ("shards", "backends::released::"),
@@ -71,7 +118,8 @@ const THIRD: Release = Release {
     ],
     chat_scripts: &[],
     // Together they have each template, and both kinds of store.
-    projects: &[("", &[]), ("--web --cluster", &[]), ("--web --cluster --database --workspace", &[])],
+    projects: &[PLAIN, CLUSTER, WORKSPACE],
+    tested_projects: &[],
     is_api_baseline: true,
 };
 
@@ -96,22 +144,36 @@ const FOURTH: Release = Release {
     guide: "--package throng-docs --package delivery --lib --test delivery --no-fail-fast -- \
             examples:: stored_and_sent_types_match_the_lock_file",
     facade: "",
-    programs: &["bank", "carts", "chat", "delivery", "durable-chaos-node", "throng"],
+    hooks: hooks::UP_TO_0_1_3,
+    npm_folders: &[],
+    programs: &["bank", "chat", "delivery", "durable-chaos-node", "throng"],
     tests: &[
-        ("bank", "released::"),
+        ("bank", "released::z16_"),
         ("chaos", "released::workloads::"),
         ("delivery", "released::"),
         ("programs", "released::"),
-        ("shop", "released::released_stores"),
     ],
     chat_scripts: &[],
-    projects: &[
-        ("", &[]),
-        (
-            "--web --cluster",
-            &["job SendReceipt", "accounts", "durable cart", "workflow check_out", "live board"],
-        ),
-        ("--web --cluster --database --workspace", &[]),
-    ],
+    projects: &[PLAIN, CLUSTER_WITH_GENERATORS, WORKSPACE],
+    tested_projects: &[],
+    is_api_baseline: true,
+};
+
+const FIFTH: Release = Release {
+    version: "0.1.4",
+    commit: "fd02889f",
+    members: FOURTH.members,
+    features: "--all-features",
+    guide: "--package throng-docs --package delivery --package desk --lib --test delivery --test desk \
+            --no-fail-fast -- examples:: stored_and_sent_types_match_the_lock_file stored_types_match_the_lock_file \
+            imports:: tenants:: tickets::",
+    facade: "",
+    hooks: hooks::OF_0_1_4,
+    npm_folders: &["examples/desk"],
+    programs: &["bank", "desk", "throng"],
+    tests: &[("bank", "released::u72_"), ("desk", "released::")],
+    chat_scripts: &[],
+    projects: &[PLAIN, CLUSTER_WITH_GENERATORS, WORKSPACE, APP],
+    tested_projects: &[APP],
     is_api_baseline: true,
 };

@@ -1,10 +1,16 @@
-//! Gives an unpacked release the versions, features and profiles of the current workspace.
+//! Builds released code with the versions, features and profiles of the current workspace, in its build
+//! folder.
 //!
 //! With those of its own, cargo would build all current crates and their dependencies again for each release.
 
-use std::{collections::BTreeSet, fs, path::Path};
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
-use super::edit;
+use super::{edit, folder};
 use crate::workspace::{self, cargo};
 
 /// A package without code that depends on the libraries. Each cargo command has to select it.
@@ -17,22 +23,51 @@ pub(super) const PACKAGE: &str = "current-features";
 const LIST_LIBRARIES: &str = "tree --workspace --all-features --exclude throng-*macros --depth 1 \
     --edges normal,dev,no-proc-macro --prefix none --format {f}|{p}";
 
-/// Adds [`PACKAGE`] to the folder of a release, and replaces its lock file and profiles.
-pub(super) fn join(folder: &Path) -> Result<(), String> {
-    let root = workspace::root();
-    let current =
-        fs::read_to_string(root.join("Cargo.toml")).map_err(|error| format!("Cargo.toml: {error}"))?;
-    edit(&folder.join("Cargo.toml"), |released| {
-        format!("{}{}", split_at_profiles(released).0, split_at_profiles(&current).1)
-    })?;
+/// A cargo command in a folder of released code.
+///
+/// Only its intermediate files go to the current workspace, because its programs have the names of current
+/// ones.
+pub(super) fn cargo_in(source: &Path, words: &str) -> Command {
+    let mut command = cargo(words);
+    command.current_dir(source);
+    command.env("CARGO_BUILD_BUILD_DIR", workspace::target()).env("CARGO_TARGET_DIR", folder("target"));
+    command
+}
 
-    let package = folder.join(PACKAGE);
-    let manifest = manifest(&list_libraries()?, &root.join("crates"));
-    fs::copy(root.join("Cargo.lock"), folder.join("Cargo.lock"))
-        .and_then(|_| fs::create_dir_all(package.join("src")))
+/// A program that [`cargo_in`] has built.
+pub(super) fn program(name: &str) -> PathBuf {
+    folder("target/debug").join(name)
+}
+
+/// Adds [`PACKAGE`] to the folder of a release, and replaces its lock file and profiles.
+pub(super) fn join(source: &Path) -> Result<(), String> {
+    use_current_profiles(source)?;
+    use_current_versions(source)?;
+    let package = source.join(PACKAGE);
+    let manifest = manifest(&list_libraries()?, &workspace::root().join("crates"));
+    fs::create_dir_all(package.join("src"))
         .and_then(|()| fs::write(package.join("src/lib.rs"), ""))
         .and_then(|()| fs::write(package.join("Cargo.toml"), manifest))
         .map_err(|error| format!("{}: {error}", package.display()))
+}
+
+pub(super) fn use_current_profiles(source: &Path) -> Result<(), String> {
+    let path = workspace::root().join("Cargo.toml");
+    let current = fs::read_to_string(path).map_err(|error| format!("Cargo.toml: {error}"))?;
+    edit(&source.join("Cargo.toml"), |released| {
+        format!("{}{}", split_at_profiles(released).0, split_at_profiles(&current).1)
+    })
+}
+
+pub(super) fn use_current_versions(source: &Path) -> Result<(), String> {
+    let copied = fs::copy(workspace::root().join("Cargo.lock"), source.join("Cargo.lock"));
+    copied.map(drop).map_err(|error| format!("cannot copy Cargo.lock: {error}"))
+}
+
+/// Makes the tests of a project depend on the [`PACKAGE`] of a release that has [joined](join).
+pub(super) fn use_current_features(project: &Path, release: &Path) -> Result<(), String> {
+    let table = format!("\n[dev-dependencies.{PACKAGE}]\npath = {:?}\n", release.join(PACKAGE));
+    edit(&project.join("Cargo.toml"), |manifest| format!("{manifest}{table}"))
 }
 
 /// The profiles are the last tables of each root manifest.

@@ -177,6 +177,33 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-web",
         ],
     ),
+    (
+        "throng-bench",
+        &[
+            "sales",
+            "throng-backup",
+            "throng-cluster",
+            "throng-console",
+            "throng-dashboard",
+            "throng-durable",
+            "throng-erlang",
+            "throng-files",
+            "throng-flow",
+            "throng-jobs",
+            "throng-load",
+            "throng-metrics",
+            "throng-mirror",
+            "throng-observer",
+            "throng-pubsub",
+            "throng-rabbitmq",
+            "throng-raft",
+            "throng-runtime",
+            "throng-sql",
+            "throng-store",
+            "throng-test-support",
+            "throng-web",
+        ],
+    ),
     ("throng-live-bench", &["throng-live", "throng-load", "throng-runtime", "throng-web"]),
     ("throng-broker-tests", &[]),
     ("throng-live-tests", &["throng", "throng-observer"]),
@@ -204,7 +231,7 @@ const IN_TESTS: &[&str] = &[
     "throng-test-support",
 ];
 
-fn members() -> Vec<Package> {
+pub(crate) fn members() -> Vec<Package> {
     let metadata = MetadataCommand::new().manifest_path(root().join("Cargo.toml")).no_deps().exec().unwrap();
     metadata.packages
 }
@@ -296,9 +323,4 @@ fn live_views_are_compiled_only_with_their_feature_and_need_no_store() {
     assert!(["scraper", "throng-durable"].iter().all(|name| !live.contains(name)), "{live}");
     let is_wired = |line: &str| line.starts_with("throng-live ") && line.ends_with(" durable");
     assert!(tree("live,store").lines().any(is_wired));
-}
-
-#[test]
-fn the_benchmarks_are_no_member() {
-    assert!(members().iter().all(|member| member.name.as_str() != "throng-bench"));
 }

@@ -5,11 +5,14 @@
 mod cancel_safety;
 mod crate_dependencies;
 mod error_causes;
+mod fixtures;
+mod harnesses;
 mod imports;
 mod items;
 mod layers;
 mod line_width;
 mod links;
+mod logs;
 mod manifests;
 mod manual;
 #[path = "../../src/markdown.rs"]

@@ -18,7 +18,8 @@ const PUBLISHED: &str = "crates/";
 
 /// Crates that other published crates use in their tests only, also those that they depend on themselves.
 /// Without a version, `cargo package` leaves such a dependency out, and so ends the cycle.
-const ONLY_IN_TESTS: [&str; 4] = ["throng", "throng-shard-tests", "throng-test", "throng-test-support"];
+const ONLY_IN_TESTS: [&str; 5] =
+    ["sales", "throng", "throng-shard-tests", "throng-test", "throng-test-support"];
 
 /// Dependencies whose private behaviour Throng relies on. The root manifest has the reason for each.
 const PINNED: [&str; 7] = ["foca", "lapin", "openraft", "openraft-rt", "openraft-rt-tokio", "redb", "sqlx"];
@@ -26,9 +27,10 @@ const PINNED: [&str; 7] = ["foca", "lapin", "openraft", "openraft-rt", "openraft
 /// Tables that only the root may have.
 const ROOT_ONLY: [&str; 4] = ["profile", "patch", "replace", "workspace"];
 
-/// The manifests of the members; the benchmarks and the fuzzers are workspaces of their own.
+/// The manifests of the members; the peers of the benchmark of jobs and the fuzzers are workspaces of their
+/// own.
 fn manifests() -> Vec<(String, Table)> {
-    let is_apart = |path: &str| path.starts_with("bench/") || path.starts_with("fuzz/");
+    let is_apart = |path: &str| path.starts_with("bench/job-peers/") || path.starts_with("fuzz/");
     let is_member = |text: &Text| text.path != "Cargo.toml" && !is_apart(&text.path);
     let members = texts(&["Cargo.toml"]).into_iter().filter(is_member);
     members.map(|Text { path, text }| (path, text.parse().unwrap())).collect()

@@ -6,9 +6,12 @@
 //! their titles: `test("c10c it …`. A difference is a row of a table whose first cell names the id. In the
 //! guide's pages a cell holds one id, several (`P10, P11`) or a range (`S10 to S12`).
 
-use std::{collections::BTreeSet, fmt, fs, path::Path};
+use std::{collections::BTreeSet, fmt, fs};
 
-use crate::repository::{assert_none, root, texts};
+use crate::{
+    logs::logged_tests,
+    repository::{assert_none, root, texts},
+};
 
 /// How many rules each part of OTP has; they are counted from one.
 const OTP: [(char, u32); 13] = [
@@ -249,21 +252,6 @@ fn untested(names: &[&str]) -> Vec<String> {
     neither.map(|rule| rule.to_string()).collect()
 }
 
-/// The path or title of the test that a line of Rust's test harness, nextest or Node reports as run.
-fn logged_test(line: &str) -> Option<&str> {
-    if line.contains("... ignored") || line.contains("# SKIP") {
-        return None;
-    }
-    let (first_word, rest) = line.trim().split_once(' ')?;
-    match first_word {
-        "test" => rest.split(' ').next(),
-        "PASS" | "LEAK" => rest.rsplit(' ').next(),
-        "ok" => Some(rest.split_once(" - ")?.1),
-        "✔" => Some(rest),
-        _ => None,
-    }
-}
-
 #[test]
 fn every_rule_has_a_test_or_is_a_difference() {
     let sources = texts(&[".rs", ".mjs"]);
@@ -274,13 +262,9 @@ fn every_rule_has_a_test_or_is_a_difference() {
 #[test]
 #[ignore = "needs the logs of a whole `cargo xtask test`"]
 fn every_rule_has_a_test_in_the_test_command() {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("xtask");
-    let mut logs = String::new();
-    for log in fs::read_dir(folder).unwrap() {
-        logs += &String::from_utf8_lossy(&fs::read(log.unwrap().path()).unwrap());
-    }
+    let tests = logged_tests();
     // A test that runs on several back ends is a module.
-    let names: Vec<_> = logs.lines().filter_map(logged_test).flat_map(|path| path.split("::")).collect();
+    let names: Vec<_> = tests.iter().flat_map(|path| path.split("::")).collect();
     let mut rules = untested(&names);
     rules.retain(|rule| !NEED_OTHER_FEATURES.contains(&rule.as_str()));
     assert_none("rules whose tests all run outside of `cargo xtask test`", rules);

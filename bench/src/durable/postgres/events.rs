@@ -80,8 +80,9 @@ pub(in crate::durable) fn run(options: &Options) -> Result<(), Failure> {
         order.reverse();
     }
     println!("{}", row::HEADER);
-    ROWS.iter()
-        .for_each(|row| println!("{}", row.line(&rates[row.case as usize], &rates[row.other as usize])));
+    for row in &ROWS {
+        println!("{}", row.line(&rates[row.case as usize], &rates[row.other as usize]));
+    }
     Ok(())
 }
 

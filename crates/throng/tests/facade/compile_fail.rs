@@ -14,6 +14,8 @@ use std::{
     process::{Command, Stdio},
 };
 
+use throng_test_support::SAME_COMPILER;
+
 /// The compiler that CI pins. Another one words its errors differently, so it only has to refuse the
 /// programs.
 const WORDED_BY: &str = "rustc 1.95.";
@@ -101,7 +103,7 @@ fn compare_errors(folder: &str, libraries: &[String], comparison: Comparison) ->
             changed.push(format!("{}:\n{errors}", program.display()));
         }
     }
-    let update = "UPDATE=1 cargo test --workspace --all-features --test facade -- --ignored release_check_";
+    let update = "UPDATE=1 cargo test-workspace --test facade -- --ignored release_check_";
     assert!(
         changed.is_empty(),
         "other errors than expected; `{update}` accepts them:\n{}",
@@ -117,7 +119,8 @@ pub(crate) fn compiler() -> String {
 /// The compiler's arguments for the libraries with these names, from the build of the workspace.
 pub(crate) fn built_libraries(names: &[&str]) -> io::Result<Vec<String>> {
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap();
-    libraries(&["test", "--workspace", "--all-features", "--no-run", "--test", "facade"], target, names)
+    let selection = ["test", "--workspace", "--all-features", "--no-run", "--test", "facade"];
+    libraries(&[&selection, SAME_COMPILER].concat(), target, names)
 }
 
 /// The same, from a check of `throng` alone.

@@ -49,7 +49,7 @@ async fn programs_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
         assert!(
             faults.is_empty(),
             "{}\nThe logs are in {}. Replay with\n\
-             THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture programs",
+             THRONG_SEED={seed} cargo test-workspace --test chaos -- --ignored --nocapture programs",
             faults.join("\n"),
             folder.display()
         );

@@ -54,7 +54,7 @@ async fn one_seed() {
     let faults = driver::run(seed, Workload::new(seed, 50), cluster).await;
     assert!(
         faults.is_empty(),
-        "{}\nReplay with\nTHRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --nocapture {ONE_SEED}",
+        "{}\nReplay with\nTHRONG_SEED={seed} cargo test-workspace --test chaos -- --nocapture {ONE_SEED}",
         faults.join("\n")
     );
 }

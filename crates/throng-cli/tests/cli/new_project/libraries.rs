@@ -10,10 +10,11 @@ use std::{
 };
 
 use serde_json::Value;
+use throng_test_support::SAME_COMPILER;
 
 use crate::new_project::project::root;
 
-/// After `cargo test --workspace --all-features`, this only lists the files.
+/// After `cargo test-workspace`, this only lists the files.
 const BUILD: &str = "build --workspace --all-features --profile test --lib --test cli";
 
 pub(crate) struct Libraries(Vec<Library>);
@@ -28,7 +29,10 @@ struct Library {
 impl Libraries {
     pub(crate) fn of_workspace() -> Libraries {
         let mut cargo = Command::new(env!("CARGO"));
-        cargo.args(BUILD.split(' ')).args(["--message-format", "json-render-diagnostics"]);
+        cargo
+            .args(BUILD.split(' '))
+            .args(SAME_COMPILER)
+            .args(["--message-format", "json-render-diagnostics"]);
         cargo.arg("--target-dir").arg(workspace_target());
         let output = cargo.current_dir(root()).stderr(Stdio::inherit()).output().unwrap();
         assert!(output.status.success(), "{cargo:?} has failed");

@@ -11,7 +11,7 @@ use std::{
 
 use crate::simulated_cluster::faults::variable;
 
-const CARGO_TEST: &str = "cargo test --workspace --all-features --test testing --";
+const CARGO_TEST: &str = "cargo test-workspace --test testing --";
 
 /// The command that runs one seed.
 fn replay_command(seed: u64, minutes: u64) -> String {

@@ -76,7 +76,7 @@ pub(super) fn conclude(seed: u64, folder: &Path, violations: &[String]) {
     assert!(
         violations.is_empty(),
         "{}\nThe logs and the folders are in {}. Replay with\n\
-         THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {}",
+         THRONG_SEED={seed} cargo test-workspace --test chaos -- --ignored --nocapture {}",
         violations.join("\n"),
         folder.display(),
         current_test(),

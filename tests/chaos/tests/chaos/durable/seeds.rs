@@ -158,6 +158,6 @@ fn summarize_frames(nodes: &SimulatedNodes<'_>) -> (usize, u64) {
 
 fn replay(test: &str, seed: u64) -> String {
     format!(
-        "Replay with\nTHRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {test}"
+        "Replay with\nTHRONG_SEED={seed} cargo test-workspace --test chaos -- --ignored --nocapture {test}"
     )
 }

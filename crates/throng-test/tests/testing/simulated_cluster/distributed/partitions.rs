@@ -118,7 +118,7 @@ fn k18_k19_k20_after_a_partition_of_any_shape_each_key_has_one_process_with_all_
             };
             let Ok(lost) = catch_unwind(|| runtime().block_on(cycle(seed))) else {
                 panic!(
-                    "THRONG_FIRST_SEED={seed} THRONG_SEEDS=1 cargo test --workspace --all-features --test testing partitions::"
+                    "THRONG_FIRST_SEED={seed} THRONG_SEEDS=1 cargo test-workspace --test testing partitions::"
                 );
             };
             conflicts.fetch_add(lost as u64, Ordering::Relaxed);
