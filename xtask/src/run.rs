@@ -2,6 +2,7 @@
 
 use std::{
     env, fs,
+    num::NonZero,
     process::{Command, ExitCode},
     thread,
     time::{Duration, Instant},
@@ -46,7 +47,7 @@ pub(crate) fn all(plan: &Plan, verbosity: Verbosity) -> ExitCode {
         rows.extend(plan.timed.iter().map(|step| run.step(step)));
         rows.extend(background.join().expect("a step does not panic"));
     });
-    let lanes = thread::available_parallelism().map_or(1, |cores| cores.get() / 2).min(LANES_MAX);
+    let lanes = thread::available_parallelism().map_or(1, NonZero::get).min(LANES_MAX);
     rows.extend(side_by_side::run(&plan.busy, &plan.waiting, lanes, |step| run.step(step)));
     let is_complete = rows.iter().all(|row| matches!(row.outcome, Outcome::Passed(_)));
     for step in &plan.last {

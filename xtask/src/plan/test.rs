@@ -30,7 +30,7 @@ pub(crate) fn test_plan() -> Plan {
         alone: checks_and_build(),
         timed: steps_with_deadlines(),
         background: background_steps(),
-        busy: busy_steps(),
+        busy: vec![tests()],
         waiting: waiting_steps(),
         last,
         hang_limit: HANG_LIMIT,
@@ -74,8 +74,9 @@ fn background_steps() -> Vec<Step> {
     ]
 }
 
-/// They build nothing in the workspace's build folder, whose lock would stop the waiting steps.
-fn busy_steps() -> Vec<Step> {
+/// They build nothing in the workspace's build folder, whose lock would stop the other steps. The longest is
+/// first.
+fn waiting_steps() -> Vec<Step> {
     vec![
         Step {
             name: "new",
@@ -96,13 +97,6 @@ fn busy_steps() -> Vec<Step> {
                 ignored_tests("facade", "--skip release_check_"),
             ]),
         },
-        // It comes last, because it can use the processors that the waiting steps leave at their end.
-        tests(),
-    ]
-}
-
-fn waiting_steps() -> Vec<Step> {
-    vec![
         Step {
             name: "otp",
             about: "generated scenarios on Erlang/OTP and on Throng, whose event logs must be equal",
