@@ -146,7 +146,7 @@ impl Machines {
         csv.lines().last().unwrap().parse().unwrap()
     }
 
-    pub(super) async fn try_run(&self, index: usize, line: &str) -> Output {
+    async fn try_run(&self, index: usize, line: &str) -> Output {
         let mut shell = tokio::process::Command::from(self.command(index, "sh"));
         shell.args(["-c", line]).env("URL", self.path("backups"));
         shell.env("PATH", format!("{}:{}", programs().display(), env::var("PATH").unwrap()));

@@ -20,10 +20,10 @@ const SMALL_CACHE_BYTES: usize = 256 << 10;
 async fn one_voter_opens_whole_after_an_upgrade_and_a_rollback() {
     let mut machines = Machines::set_up(1).await;
     machines.environment.push(("DESK__STORE__OPTIONS__CACHE_BYTES_MAX", SMALL_CACHE_BYTES.to_string()));
-    replace_during_imports(&machines, || {
-        assert!(machines.path("data/desk-1/replica-checksums.redb").exists());
-    })
-    .await;
+    let company = start_release(&machines).await;
+    let checksums = machines.path("data/desk-1/replica-checksums.redb");
+    until("a checkpoint has saved checksums", async || checksums.exists()).await;
+    replace_during_imports(&machines, &company).await;
 }
 
 /// There the journal, which the mirror follows, is a table.
@@ -33,27 +33,19 @@ async fn a_store_in_postgres_opens_whole_after_an_upgrade_and_a_rollback() {
     let server = Postgres::start().await;
     let mut machines = Machines::set_up(1).await;
     machines.environment.push(("DESK__STORE__URL", server.url()));
-    replace_during_imports(&machines, || {}).await;
+    replace_during_imports(&machines, &start_release(&machines).await).await;
 }
 
-/// Each program continues the backup of the other one, and restores from it.
 #[tokio::test]
 #[ignore = "needs Mailpit and the released programs"]
-async fn a_continuous_backup_is_restored_whole_after_an_upgrade_and_a_rollback() {
-    let machines = Machines::set_up(1).await;
-    let company = start_release(&machines).await;
-    let restore = recipe(BACKUPS, "throng store restore").replace("--at \"yesterday 14:05\"", "");
-    for (throng, desk) in [("throng".to_owned(), CURRENT.to_owned()), (released("throng"), released("desk"))]
-    {
-        back_up_a_ticket(&machines, &company).await;
-        machines.kill_all();
-        machines.start(0, &desk).await;
-        back_up_a_ticket(&machines, &company).await;
-        machines.lose_disk();
-        machines.run(&restore.replacen("throng", &throng, 1)).await;
-        machines.start(0, &desk).await;
-        audit(&machines, &company, TICKETS).await;
-    }
+async fn a_continuous_backup_is_continued_and_restored_whole_after_an_upgrade() {
+    continue_backup_and_restore(&[CURRENT], "throng").await;
+}
+
+#[tokio::test]
+#[ignore = "needs Mailpit and the released programs"]
+async fn a_continuous_backup_is_continued_and_restored_whole_after_a_rollback() {
+    continue_backup_and_restore(&[CURRENT, &released("desk")], &released("throng")).await;
 }
 
 #[tokio::test]
@@ -96,30 +88,44 @@ async fn start_release(machines: &Machines) -> Tenant<'_> {
 }
 
 /// Each program is killed when it has stored the file of an import. The next program reads that file.
-async fn replace_during_imports(machines: &Machines, check_files: impl Fn()) {
-    let company = start_release(machines).await;
+async fn replace_during_imports(machines: &Machines, company: &Tenant<'_>) {
     let mut old_tickets = TICKETS;
     for desk in [CURRENT, &released("desk")] {
         company.handle_ticket().await;
-        begin_import(&company, old_tickets..old_tickets + TICKETS).await;
+        begin_import(company, old_tickets..old_tickets + TICKETS).await;
         old_tickets += TICKETS;
         machines.kill_all();
-        check_files();
         machines.start(0, desk).await;
-        finish_import(&company, TICKETS).await;
-        audit(machines, &company, old_tickets).await;
+        finish_import(company, TICKETS).await;
+        audit(machines, company, old_tickets).await;
     }
     assert_eq!(mirror_builds(machines), 1);
+}
+
+/// Each program adds points to the backup of the release. The last one runs on the restored store.
+async fn continue_backup_and_restore(desks: &[&str], throng: &str) {
+    let machines = Machines::set_up(1).await;
+    let company = start_release(&machines).await;
+    back_up_a_ticket(&machines, &company).await;
+    for desk in desks {
+        machines.kill_all();
+        machines.start(0, desk).await;
+        back_up_a_ticket(&machines, &company).await;
+    }
+    machines.lose_disk();
+    let restore = recipe(BACKUPS, "throng store restore").replace("--at \"yesterday 14:05\"", "");
+    machines.run(&restore.replacen("throng", throng, 1)).await;
+    machines.start(0, desks[desks.len() - 1]).await;
+    audit(&machines, &company, TICKETS).await;
 }
 
 /// Handles a ticket, and waits for a restore point that has it with its comment.
 async fn back_up_a_ticket(machines: &Machines, company: &Tenant<'_>) {
     let subject = company.handle_ticket().await;
     until("the ticket is in the backup", async || {
-        let export = r#"throng store export point --from "$URL" --key ~/backup.key"#;
-        let tickets = machines.try_run(0, &format!("{export} && cat point/states/tickets.jsonl")).await;
-        drop(fs::remove_dir_all(machines.path("point")));
-        let tickets = String::from_utf8(tickets.stdout).unwrap();
+        machines.run(r#"throng store export point --from "$URL" --key ~/backup.key"#).await;
+        let tickets = fs::read_to_string(machines.path("point/states/tickets.jsonl")).unwrap_or_default();
+        fs::remove_dir_all(machines.path("point")).unwrap();
         tickets.lines().any(|line| line.contains(&subject) && line.contains(r#""comments":1"#))
     })
     .await;
