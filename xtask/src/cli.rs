@@ -81,8 +81,8 @@ Usage: cargo xtask test [--only STEP[,STEP…]]… [--verbose]
 Missing programs are installed by apt-get where this is root on Debian; elsewhere the run says what to
 install and skips the step. With CI=true such a step fails.
 
-After the build, steps that mostly wait run beside the others. Steps that `--only` names run one after
-the other.
+After the build, which clippy compiles, steps that mostly wait run beside the others. Steps that
+`--only` names run one after the other.
 
 ";
 

@@ -14,7 +14,7 @@ const SLOW_TESTS: &str = include_str!("../../slow-tests.txt");
 pub(crate) fn check_plan() -> Plan {
     let mut steps = checks_and_build();
     steps.push(tests());
-    Plan { estimate: Some(Estimate { minutes: 18, gigabytes: 9 }), ..Plan::in_turn(steps, HANG_LIMIT) }
+    Plan { estimate: Some(Estimate { minutes: 19, gigabytes: 9 }), ..Plan::in_turn(steps, HANG_LIMIT) }
 }
 
 /// The steps with which `check` and `test` begin.
