@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use throng_durable::{Replication, StoreId, Transaction};
+use throng_durable::{Replication, StoreId};
 use throng_raft::RaftOptions;
 use tokio::time::sleep;
 
 use crate::simulated::{
-    assert_names, count, fill,
+    assert_names, count, fill, fill_the_disk_and_free_it,
     nodes::{Nodes, VOTERS},
-    put, seconds, space,
+    put, seconds,
 };
 
 fn status(nodes: &Nodes, name: &str) -> Replication {
@@ -117,21 +117,7 @@ async fn u58_disks_that_fill_together_still_read_export_and_delete_and_compactio
     }
     nodes.start_all(VOTERS).await;
     let store = nodes.store("a");
-    let mut written = 0;
-    let refusal = loop {
-        match put(&store, &format!("key{written}"), vec![1; 60_000]).await {
-            Ok(()) => written += 1,
-            Err(refusal) => break refusal,
-        }
-        sleep(seconds(1) / 10).await;
-    };
-    assert_names(refusal, "nearly full");
-    assert_eq!(count(&store).await, written);
-    assert!(store.export().await.unwrap().next_page().await.unwrap().is_some());
-    for number in 1..written {
-        store.commit(Transaction::new().remove(&space(), format!("key{number}"))).await.unwrap();
-    }
-    store.compact().await.unwrap();
+    fill_the_disk_and_free_it(&store).await;
     for name in VOTERS {
         let bytes: u64 = nodes.cluster.disk(name).files().values().sum();
         assert!(bytes < 2 << 20, "{name} keeps {bytes} bytes");

@@ -18,6 +18,7 @@ mod snapshots;
 use std::time::Duration;
 
 use throng_durable::{KeyRange, Space, Store, StoreError, Transaction};
+use tokio::time::sleep;
 
 fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
@@ -40,6 +41,25 @@ async fn fill(store: &Store, prefix: &str, count: usize, bytes: usize) {
     for number in 0..count {
         put(store, &format!("{prefix}{number}"), vec![b'x'; bytes]).await.unwrap();
     }
+}
+
+/// Writes until the store refuses, and checks that it still reads, exports and deletes. Only one key stays.
+async fn fill_the_disk_and_free_it(store: &Store) {
+    let mut written = 0;
+    let refusal = loop {
+        match put(store, &format!("key{written}"), vec![1; 60_000]).await {
+            Ok(()) => written += 1,
+            Err(refusal) => break refusal,
+        }
+        sleep(seconds(1) / 10).await;
+    };
+    assert_names(refusal, "nearly full");
+    assert_eq!(count(store).await, written);
+    assert!(store.export().await.unwrap().next_page().await.unwrap().is_some());
+    for number in 1..written {
+        store.commit(Transaction::new().remove(&space(), format!("key{number}"))).await.unwrap();
+    }
+    store.compact().await.unwrap();
 }
 
 async fn count(store: &Store) -> usize {

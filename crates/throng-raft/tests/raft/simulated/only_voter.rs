@@ -3,12 +3,14 @@
 //! [`buffer`](super::buffer) has the power losses in its checkpoints.
 
 use throng::prelude::*;
-use throng_durable::{Store, Transaction};
+use throng_durable::Store;
 use throng_raft::RaftOptions;
 use throng_test_support::Rng;
 use tokio::time::sleep;
 
-use crate::simulated::{assert_names, count, fill, get, nodes::Nodes, put, seconds, space};
+use crate::simulated::{
+    assert_names, count, fill, fill_the_disk_and_free_it, get, nodes::Nodes, put, seconds,
+};
 
 #[derive(Default, serde::Serialize, serde::Deserialize)]
 struct Ledger(Vec<u32>);
@@ -120,21 +122,7 @@ async fn u58_a_disk_that_fills_up_still_reads_exports_and_deletes_and_compaction
     let disk = nodes.cluster.disk("a");
     disk.set_capacity(12 << 20);
     let store = start(&mut nodes).await;
-    let mut written = 0;
-    let refusal = loop {
-        match put(&store, &format!("key{written}"), vec![1; 60_000]).await {
-            Ok(()) => written += 1,
-            Err(refusal) => break refusal,
-        }
-        sleep(seconds(1) / 10).await;
-    };
-    assert_names(refusal, "nearly full");
-    assert_eq!(count(&store).await, written);
-    assert!(store.export().await.unwrap().next_page().await.unwrap().is_some());
-    for number in 1..written {
-        store.commit(Transaction::new().remove(&space(), format!("key{number}"))).await.unwrap();
-    }
-    store.compact().await.unwrap();
+    fill_the_disk_and_free_it(&store).await;
     let bytes: u64 = disk.files().values().sum();
     assert!(bytes < 2 << 20, "the voter keeps {bytes} bytes");
     nodes.until("it has room", |nodes| nodes.store("a").shortage().is_none()).await;
