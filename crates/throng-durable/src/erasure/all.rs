@@ -43,6 +43,7 @@ pub(crate) async fn erase_all(
 /// Returns false if a key was kept because its entry had changed. It may still match the query.
 async fn erase_pages(mut reader: IndexReader, count: &mut (dyn FnMut() + Send)) -> Result<bool, EraseError> {
     let namespace = reader.namespace.clone();
+    reader.is_single_page = false;
     let mut is_complete = true;
     loop {
         let page = reader.page().await?;

@@ -1,9 +1,14 @@
 //! The durable process of an aggregate (U26).
 
-use std::{marker::PhantomData, sync::Arc};
+use std::{collections::BTreeMap, marker::PhantomData, mem, sync::Arc};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use throng_runtime::{__private::warn_limited, Ctx, Exit, GenServer, Handled, Handler, Init, Message};
+use throng_codec::stored;
+use throng_runtime::{
+    __private::{has_new_defaults, warn_limited},
+    Ctx, Exit, GenServer, Handled, Handler, Init, Message,
+};
 
 use super::{
     aggregate::{Aggregate, Command, Commands, Decide},
@@ -27,6 +32,13 @@ const SNAPSHOT_BYTES_MAX: usize = 1_000_000;
 /// The limit for the events of one command. A page of a feed has room for another event after one of this
 /// size.
 const EVENT_BYTES_MAX: usize = 512 << 10;
+/// How many snapshots of a kind a program checks after its start, and of how many events at most.
+const SNAPSHOT_CHECKS: u32 = 8;
+const CHECKED_EVENTS_MAX: u64 = 10_000;
+
+/// The number of starts from a snapshot, by kind.
+#[derive(Default)]
+struct SnapshotChecks(Mutex<BTreeMap<Arc<str>, u32>>);
 
 pub(super) struct AggregateServer<A> {
     state: A,
@@ -55,6 +67,9 @@ impl<A: Aggregate> GenServer for AggregateServer<A> {
         let (state, version) = restore::<A>(&head, &gate.queue.key).unwrap_or_default();
         let mut server = AggregateServer { state, head };
         server.replay(&gate, version).await.map_err(|error| exit_after(error, &gate))?;
+        if version > 0 && server.head.version <= CHECKED_EVENTS_MAX && take_snapshot_check(&gate) {
+            server.check_snapshot(&gate).await.map_err(|error| exit_after(error, &gate))?;
+        }
         if server.head.version - version >= SNAPSHOT_INTERVAL {
             server.take_snapshot(&gate.queue.key);
         }
@@ -134,6 +149,19 @@ impl<A: Aggregate> AggregateServer<A> {
         Ok(())
     }
 
+    /// Computes the state again from all events, and warns if the snapshot has led to another (U112).
+    async fn check_snapshot(&mut self, gate: &OutputGate) -> Result<(), EventError> {
+        let from_snapshot = digest(&mem::take(&mut self.state));
+        self.replay(gate, 0).await?;
+        if digest(&self.state) != from_snapshot {
+            let stream = stream_name::<A>(&gate.queue.key);
+            let detail =
+                format_args!("{stream}; `apply` or the state has changed, so raise `SNAPSHOT_SCHEMA`");
+            warn_limited(A::KIND, "the snapshot of an aggregate differs from its events", &detail);
+        }
+        Ok(())
+    }
+
     /// Adds events to the running turn, and applies them. After an error the process has to end.
     fn append(
         &mut self,
@@ -198,6 +226,28 @@ impl<A: Aggregate> AggregateServer<A> {
             }
         }
     }
+}
+
+/// Whether this start is one of the first that check their snapshots.
+fn take_snapshot_check(gate: &OutputGate) -> bool {
+    let namespace = &gate.namespace;
+    if !has_new_defaults(namespace.node()) {
+        return false;
+    }
+    let checks = namespace.store.local::<SnapshotChecks>();
+    let mut checks = checks.0.lock();
+    let count = checks.entry(namespace.name.clone()).or_default();
+    *count = count.saturating_add(1);
+    *count <= SNAPSHOT_CHECKS
+}
+
+/// The sorted bytes of a state, which do not depend on the order of a hash map.
+fn digest(state: &impl Serialize) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    // Taking a snapshot reports a state that cannot be encoded.
+    let _ = stored::encode_plain(state, &mut bytes);
+    bytes.sort_unstable();
+    bytes
 }
 
 /// The state and the version of the snapshot, if it can be used.

@@ -116,6 +116,7 @@ impl Deliverer {
     /// Without a claim, it delivers whatever is due.
     pub(crate) async fn run_with(namespace: Arc<Namespace>, claim: Option<OwnedMutexGuard<DeliveryClaim>>) {
         let (reporter, reports) = mpsc::unbounded_channel();
+        *namespace.delivery_reports.lock() = Some(reporter.clone());
         let mut deliverer = Deliverer {
             claim,
             failing_poll: IdlePoll::new(&FAILING, &namespace.name),
@@ -461,7 +462,10 @@ impl Deliverer {
     }
 
     fn forget(&mut self, message: &MessageKey) {
-        self.in_delivery.remove(&(message.due, message.id));
+        // A process also reports the timers that it has taken by itself.
+        if !self.in_delivery.remove(&(message.due, message.id)) {
+            return;
+        }
         self.recent.remove(&message.id);
         match self.by_key.get_mut(&message.key) {
             Some(count) if *count > 1 => *count -= 1,

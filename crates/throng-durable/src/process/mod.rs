@@ -41,7 +41,7 @@ pub(crate) use self::{
     cause::Cause,
     changes::{Changes, CommitOutcome, ComputedWrites, DerivedWrites, Effect, PendingWrite},
     clock::scan_interval,
-    gate::OutputGate,
+    gate::{GateState, OutputGate},
     hooks::{Extension, KeyStorage, Loaded, OtherHosts},
     keeper::{Keeper, UndoCommit, enqueue},
     namespace::{FromJson, Namespace, ServerType, Started},

@@ -14,6 +14,7 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 use serde_json::Value;
 use throng_runtime::{__private::node_local, Exit, Node, NodeClock, ProcessId};
+use tokio::sync::mpsc;
 
 use super::{
     DurableOptions,
@@ -22,7 +23,7 @@ use super::{
     hooks::{Extension, KeyStorage, OtherHosts},
     memory::MemoryBudget,
     notices::Notices,
-    request::{ERASE_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket, UNDO_NAME},
+    request::{Delivered, ERASE_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket, UNDO_NAME},
     statistics::Statistics,
     trace::Tracer,
 };
@@ -88,6 +89,8 @@ pub(crate) struct Namespace {
     pub(crate) has_requests: AtomicBool,
     /// Whether the home has heard all that it needs from this host, so that other shards work without it.
     pub(crate) is_prepared: AtomicBool,
+    /// Takes the reports of deliveries, once the deliverer runs.
+    pub(crate) delivery_reports: Mutex<Option<mpsc::UnboundedSender<Delivered>>>,
     /// One value of each type, from the higher layers.
     extensions: Vec<Extension>,
     pub(crate) notices: Notices,
@@ -163,6 +166,7 @@ impl Namespace {
             tracer: Arc::new(Tracer::new(name, store)),
             incarnation: ascending_id(),
             numbers: AtomicU64::new(1),
+            delivery_reports: Mutex::default(),
             missed_millis: AtomicU64::new(0),
             has_requests: AtomicBool::new(false),
             is_prepared: AtomicBool::new(false),

@@ -2,16 +2,16 @@
 
 use std::{mem, sync::Arc};
 
-use throng_runtime::__private::catch;
+use throng_runtime::__private::{catch, has_new_defaults};
 
 use super::{
     Count, Cursor, EncodedPage, IndexReader, QueryError, Selection,
     selection::{COUNT_MAX, ROWS_MAX},
-    split_entry,
+    split_entry, warn_of_cut_page,
 };
 use crate::{format::ENTRIES, store::PAGE_BYTES};
 
-pub(super) const DEFAULT_SCAN_LIMIT: usize = 10_000;
+const DEFAULT_SCAN_LIMIT: usize = 10_000;
 
 /// Judges an entry by its position and its stored value.
 pub(super) type Filter = Arc<dyn Fn(&[u8], &[u8]) -> bool + Send + Sync>;
@@ -40,6 +40,9 @@ impl IndexReader {
             checked
                 .map_err(|unsorted| QueryError::invalid(format_args!("in the index {name:?}, {unsorted}")))?;
         }
+        if self.is_single_page && page.next.is_some() {
+            self.warn_of_default_limit(page.rows.len());
+        }
         if !selection.after.is_empty() {
             // An empty cursor leads to the far end, which is the neighbour of a page without rows.
             let first = page.rows.first().map(|(position, _)| selection.cursor(position));
@@ -58,7 +61,7 @@ impl IndexReader {
         }
         let mut count = 0;
         let rest = self
-            .scan_matches(max + 1, |_| {
+            .scan_matches(max + 1, 0, |_| {
                 count += 1;
                 count > max
             })
@@ -68,9 +71,19 @@ impl IndexReader {
             None => Ok(Count::Exactly(count)),
             Some(_) => Err(QueryError::invalid(format_args!(
                 "counting with its filter needs more than {} entries; narrow it, or raise its `scan_limit`",
-                self.scan_limit
+                self.scan_limit.unwrap_or(DEFAULT_SCAN_LIMIT)
             ))),
         }
+    }
+
+    fn warn_of_default_limit(&self, rows: usize) {
+        let is_full = rows == self.selection.limit;
+        let limit = match is_full || self.filters.is_empty() {
+            true if !self.has_limit => "limit",
+            false if self.scan_limit.is_none() => "scan_limit",
+            _ => return,
+        };
+        warn_of_cut_page(self.namespace.node(), &self.index().declaration.id.name, limit);
     }
 
     async fn read_matches(&self, rows_max: usize) -> Result<EncodedPage, QueryError> {
@@ -81,27 +94,36 @@ impl IndexReader {
             rows.push((position, stored));
             rows.len() == rows_max || bytes >= PAGE_BYTES
         };
-        let next = self.scan_matches(rows_max, add).await?;
+        let seeks_match = self.scan_limit.is_none() && has_new_defaults(self.namespace.node());
+        let next = self.scan_matches(rows_max, if seeks_match { COUNT_MAX } else { 0 }, add).await?;
         Ok(EncodedPage { rows, read_until: next.clone(), next, previous: None })
     }
 
     /// Passes the matching entries to `take` until it returns true, or until the scan limit. Returns the
-    /// cursor of the last entry that was judged, if more may follow.
+    /// cursor of the last entry that was judged, if more may follow. Without a match, it judges at least
+    /// `search_limit` entries.
     async fn scan_matches(
         &self,
         expected: usize,
+        search_limit: usize,
         mut take: impl FnMut((Vec<u8>, Vec<u8>)) -> bool,
     ) -> Result<Option<Cursor>, QueryError> {
         let mut selection = self.directed();
         selection.positions(None)?;
         let mut scanned = 0;
-        while scanned < self.scan_limit {
-            selection.limit = (expected + scanned).min(ROWS_MAX).min(self.scan_limit - scanned);
+        let scan_limit = self.scan_limit.unwrap_or(DEFAULT_SCAN_LIMIT);
+        let mut limit = scan_limit.max(search_limit);
+        while scanned < limit {
+            selection.limit = (expected + scanned).min(ROWS_MAX).min(limit - scanned);
             let page = selection.page(&self.namespace.store, &ENTRIES, &self.prefix()).await?;
             scanned += page.rows.len();
             let mut rows = page.rows.into_iter();
             while let Some((position, stored)) = rows.next() {
-                if self.matches(&position, &stored)? && take((position.clone(), stored)) {
+                if !self.matches(&position, &stored)? {
+                    continue;
+                }
+                limit = scan_limit;
+                if take((position.clone(), stored)) {
                     return Ok((rows.len() > 0 || page.next.is_some()).then(|| selection.cursor(&position)));
                 }
             }

@@ -33,7 +33,7 @@ pub use self::{
     watch::Watch,
 };
 pub(crate) use self::{
-    page::EncodedPage,
+    page::{EncodedPage, warn_of_cut_page},
     reader::IndexReader,
     selection::Selection,
     watch::{Answer, Registries, Subject},
@@ -63,7 +63,7 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
         let types = TypeId::of::<(V, Summary)>();
         let reader =
             IndexReader::new(namespace, &id.name, |declared| declared.id == id && declared.types == types);
-        Query { reader, rows: PhantomData }
+        Query { reader, rows: PhantomData }.change(|reader| reader.is_single_page = true)
     }
 
     /// Fixes the next part of the value, or the next parts with a tuple.
@@ -94,8 +94,8 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
 
     /// Keeps only the rows for which a pure function holds. All filters of a query apply.
     ///
-    /// A page ends at the [scan limit](Query::scan_limit), so it may be short or empty although more rows
-    /// follow. It may show several moments.
+    /// A page ends at the [scan limit](Query::scan_limit), so it may be short although more rows follow. It
+    /// may show several moments.
     pub fn filter(self, keeps: impl Fn(&Row<K, V, Summary>) -> bool + Send + Sync + 'static) -> Self {
         // An unreadable row stays, so that its page reports it.
         let keeps = move |position: &[u8], stored: &[u8]| {
@@ -104,7 +104,8 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
         self.change(|reader| reader.filters.push(Arc::new(keeps)))
     }
 
-    /// Sets how many entries the filters judge for one page or count: 1 to 100,000. Default: 10,000.
+    /// Sets how many entries the filters judge for one page or count: 1 to 100,000. Default: 10,000. Under
+    /// the new defaults, a page without a match then goes on to the first match, within 100,000 entries.
     pub fn scan_limit(self, entries: usize) -> Self {
         self.try_change(|reader| {
             if !(1..=COUNT_MAX).contains(&entries) {
@@ -112,7 +113,7 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
                     "the scan limit is {entries}; expected 1 to {COUNT_MAX}"
                 )));
             }
-            reader.scan_limit = entries;
+            reader.scan_limit = Some(entries);
             Ok(())
         })
     }
@@ -122,7 +123,8 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
         self.change(|reader| reader.selection.is_reversed ^= true)
     }
 
-    /// Sets the rows of a page: 1 to 1,000. Default: 100.
+    /// Sets the rows of a page: 1 to 1,000. Default: 100. Under the new defaults, a query without a limit or a
+    /// cursor logs a warning if it has more rows.
     pub fn limit(self, rows: usize) -> Self {
         self.change(|reader| {
             reader.selection.limit = rows;
@@ -135,6 +137,7 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
     pub fn after(self, cursor: impl Into<Option<Cursor>>) -> Self {
         let cursor = cursor.into();
         self.change(|reader| {
+            reader.is_single_page = false;
             // A form passes both of its cursors, in either order, and one of them is `None`.
             if cursor.is_some() || !reader.is_backward {
                 reader.selection.after = cursor.unwrap_or_default();
@@ -147,10 +150,13 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
     /// nothing, and an empty cursor selects the last page. A query has one cursor: the last that it was
     /// given.
     pub fn before(self, cursor: impl Into<Option<Cursor>>) -> Self {
-        let Some(cursor) = cursor.into() else { return self };
+        let cursor = cursor.into();
         self.change(|reader| {
-            reader.selection.after = cursor;
-            reader.is_backward = true;
+            reader.is_single_page = false;
+            if let Some(cursor) = cursor {
+                reader.selection.after = cursor;
+                reader.is_backward = true;
+            }
         })
     }
 
@@ -186,6 +192,7 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
         K: Send,
     {
         let first = self.clone().try_change(|reader| {
+            reader.is_single_page = false;
             if reader.is_backward {
                 return Err(QueryError::invalid("`rows` takes no `before`; use `rev` and `after`"));
             }

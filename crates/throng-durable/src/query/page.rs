@@ -3,6 +3,10 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use throng_runtime::{
+    __private::{has_new_defaults, warn_limited},
+    Node,
+};
 
 use super::{cursor::Cursor, error::UnreadableRow};
 
@@ -79,5 +83,13 @@ impl fmt::Display for Count {
             Count::Exactly(count) => count.fmt(f),
             Count::MoreThan(max) => write!(f, "more than {max}"),
         }
+    }
+}
+
+/// Reports a page of an index or a collection that ends at a limit which the application has not chosen.
+pub(crate) fn warn_of_cut_page(node: &Node, list: &str, limit: &str) {
+    if has_new_defaults(node) {
+        let advice = format_args!("more rows may follow; read on with `after(page.next)`, or set `{limit}`");
+        warn_limited(list, "a page ends at a default limit", &advice);
     }
 }

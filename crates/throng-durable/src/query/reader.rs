@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     UnreadableRow,
     error::QueryError,
-    filter::{DEFAULT_SCAN_LIMIT, Filter},
+    filter::Filter,
     page::{Count, EncodedPage},
     selection::Selection,
     split_entry,
@@ -36,7 +36,10 @@ pub(crate) struct IndexReader {
     /// Whether the limit of a page was set.
     pub(crate) has_limit: bool,
     pub(super) filters: Vec<Filter>,
-    pub(super) scan_limit: usize,
+    /// The limit that was set.
+    pub(super) scan_limit: Option<usize>,
+    /// Whether the application reads one page and takes no cursor, so that it may overlook further rows.
+    pub(crate) is_single_page: bool,
 }
 
 impl IndexReader {
@@ -58,7 +61,8 @@ impl IndexReader {
             is_backward: false,
             has_limit: false,
             filters: Vec::new(),
-            scan_limit: DEFAULT_SCAN_LIMIT,
+            scan_limit: None,
+            is_single_page: false,
         })
     }
 

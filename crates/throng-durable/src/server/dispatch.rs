@@ -14,13 +14,14 @@ use tokio::time::Instant;
 use super::{
     err_reply::{is_err, undoable},
     message::DurableMessage,
+    overdue_timers,
     persist::encode_checked,
 };
 use crate::{
-    format::{self, Blob, KeyedReply, MessageRecord, REPLIES, reply_key},
+    format::{self, Blob, KeyedReply, MessageRecord, REPLIES, Timer, reply_key},
     process::{
-        Call, CallTrace, Delivery, DurableError, Idempotency, MIGRATE_NAME, Next, OutputGate, Request,
-        SYNC_NAME, Step,
+        Call, CallTrace, Delivery, DurableError, GateState, Idempotency, MIGRATE_NAME, Next, OutputGate,
+        Request, SYNC_NAME, Step,
     },
     spans,
     store::{Bottleneck, Store, StoreError, Transaction},
@@ -161,11 +162,24 @@ fn refuse_arguments(gate: &OutputGate, name: &str, call: Option<u64>, error: &th
 
 /// Its reads are boxed: the future of each call would otherwise have their size, and is copied several times.
 async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
-    if gate.lock().session.failure().is_some() {
-        return Ok(None);
-    }
+    let has_timers = {
+        let GateState { session, timers_first_since, .. } = &mut *gate.lock();
+        if session.failure().is_some() {
+            return Ok(None);
+        }
+        if !session.has_timers() {
+            *timers_first_since = None;
+        }
+        session.has_timers()
+    };
     let now = gate.namespace.instant();
     match gate.queue.next(&gate.namespace, now) {
+        Next::Request(request @ (Request::Call(_) | Request::Cast(..)))
+            if has_timers && let Some((name, timer)) = overdue_timers::next(gate) =>
+        {
+            gate.queue.put_back(request);
+            Box::pin(take_timer(gate, name, timer)).await
+        }
         Next::Nothing => {
             gate.lock().session.skip_ticket();
             Ok(None)
@@ -252,6 +266,13 @@ async fn stored_reply(store: &Store, key: Vec<u8>) -> Result<Option<Vec<u8>>, St
         Ok(_) => Ok(None),
         Err(StoreError::Conflict) => Ok(store.get(&REPLIES, &key).await?.map(|entry| entry.value)),
         Err(error) => Err(error),
+    }
+}
+
+async fn take_timer(gate: &OutputGate, name: String, timer: Timer) -> Result<Option<Work>, Obstacle> {
+    match overdue_timers::delivery(gate, name, timer).await.map_err(Obstacle::Store)? {
+        Some(delivery) => take_delivery(gate, delivery).await,
+        None => Ok(None),
     }
 }
 

@@ -10,6 +10,7 @@ mod fields;
 mod index;
 mod message;
 mod numeric;
+mod overdue_timers;
 mod persist;
 pub(crate) mod types;
 

@@ -196,7 +196,7 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     ///
     /// After the first poll, dropping the future does not stop the write.
     pub async fn put(&self, key: K, value: V) -> Result<(), SharedTableError> {
-        Step::new(&self, move |table| table.write(&key, Some(&value)), |()| true)?.submit(|()| true).await
+        Step::new(&self, move |table| table.write(&key, Some(&value)), |()| true)?.write(|()| true).await
     }
 
     /// Removes a key, and returns its value.
@@ -216,7 +216,7 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
         key: &Q,
     ) -> Result<Option<V>, SharedTableError> {
         let key = key.to_owned();
-        Step::new(&self, move |table| table.discard(&key), |_| true)?.submit(|_| true).await
+        Step::new(&self, move |table| table.discard(&key), |_| true)?.write(|_| true).await
     }
 
     /// Changes, adds or removes the value of a key, atomically for all nodes. Returns the result of `change`.
@@ -242,9 +242,7 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
         key: K,
         mut change: impl FnMut(&mut Option<V>) -> R + Send + 'static,
     ) -> Result<R, SharedTableError> {
-        Step::new(&self, move |table| table.update(key.clone(), &mut change), |_| true)?
-            .submit(|_| true)
-            .await
+        Step::new(&self, move |table| table.update(key.clone(), &mut change), |_| true)?.write(|_| true).await
     }
 
     /// Waits until the copy has all that was committed before.

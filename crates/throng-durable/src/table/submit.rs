@@ -2,6 +2,7 @@
 
 use std::panic::resume_unwind;
 
+use throng_runtime::__private::{has_new_defaults, warn_limited};
 use tokio::sync::oneshot;
 
 use super::{
@@ -12,7 +13,7 @@ use super::{
     views::Views,
     writer::Request,
 };
-use crate::store::Revision;
+use crate::store::{Rank, Revision};
 
 /// The result of a step's last run, and the revisions of its process's writes.
 pub(crate) type Answer<O> = (O, Option<Vec<Revision>>);
@@ -29,6 +30,23 @@ impl<O: Send + 'static> Step<O> {
     /// caller.
     pub(crate) async fn submit(self, is_kept: fn(&O) -> bool) -> Result<O, SharedTableError> {
         Ok(self.submit_with(is_kept, None).await.unwrap_or_else(|panic| resume_unwind(panic))?.0)
+    }
+
+    /// As [`submit`](Self::submit), for a write of the application. In a durable handler, that is a mistake.
+    pub(super) async fn write(self, is_kept: fn(&O) -> bool) -> Result<O, SharedTableError> {
+        if Rank::current() == Rank::Nested
+            && self.writer.store().is_some_and(|store| has_new_defaults(store.node()))
+            && let Some(table) = self.tables.first()
+        {
+            let advice = "the write stays if the handler fails, and repeats if it runs again; use `ctx.put`, \
+                          `ctx.remove` or `ctx.transaction`";
+            warn_limited(
+                &table.info().name,
+                "a durable handler wrote to a table outside of its commit",
+                &advice,
+            );
+        }
+        self.submit(is_kept).await
     }
 
     /// As [`submit`](Self::submit), in one commit with that of a process.

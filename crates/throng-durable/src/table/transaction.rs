@@ -57,7 +57,7 @@ impl Store {
         F: FnMut(&mut T::Views) -> Result<R, E> + Send + 'static,
     {
         let step = self.step(&tables, code, Result::is_ok);
-        async { step?.submit(Result::is_ok).await }
+        async { step?.write(Result::is_ok).await }
     }
 
     /// Reads shared tables of this store as they are at one moment, with all writes that any node has

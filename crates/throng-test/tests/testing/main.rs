@@ -9,6 +9,12 @@ mod channels;
 mod early_uses;
 #[cfg(feature = "app")]
 mod err_replies;
+#[cfg(feature = "app")]
+mod overdue_timers;
+#[cfg(feature = "app")]
+mod past_events;
+#[cfg(feature = "app")]
+mod silent_mistakes;
 #[cfg(feature = "cluster")]
 mod simulated_cluster;
 mod tools;

@@ -8,7 +8,9 @@ use super::access::Access;
 use crate::{
     format::{decode_item, json},
     process::OutputGate,
-    query::{Cursor, Page, QueryError, Selection, UnreadableRow, encode_bound, encode_parts},
+    query::{
+        Cursor, Page, QueryError, Selection, UnreadableRow, encode_bound, encode_parts, warn_of_cut_page,
+    },
     server::{Collection, Storable, decode_pair, encode_checked, encode_ordered},
 };
 
@@ -27,6 +29,8 @@ pub struct Items<'a, K, V> {
 pub struct ItemRange<'a, K, V> {
     items: Items<'a, K, V>,
     selection: Selection,
+    /// Whether the application has set a limit or a cursor.
+    is_paged: bool,
     mistake: Option<QueryError>,
 }
 
@@ -90,7 +94,8 @@ impl<'a, K: Storable, V: Storable> Items<'a, K, V> {
             }
             (Err(error), _) | (_, Err(error)) => Some(error),
         };
-        ItemRange { items: Items { access: self.access.clone(), types: PhantomData }, selection, mistake }
+        let items = Items { access: self.access.clone(), types: PhantomData };
+        ItemRange { items, selection, is_paged: false, mistake }
     }
 }
 
@@ -104,6 +109,7 @@ impl<K: Storable, V: Storable> ItemRange<'_, K, V> {
     /// Sets the items of a page: 1 to 1,000. Default: 100.
     pub fn limit(mut self, items: usize) -> Self {
         self.selection.limit = items;
+        self.is_paged = true;
         self
     }
 
@@ -111,6 +117,7 @@ impl<K: Storable, V: Storable> ItemRange<'_, K, V> {
     /// page.
     pub fn after(mut self, cursor: impl Into<Option<Cursor>>) -> Self {
         self.selection.after = cursor.into().unwrap_or_default();
+        self.is_paged = true;
         self
     }
 
@@ -125,7 +132,12 @@ impl<K: Storable, V: Storable> ItemRange<'_, K, V> {
     /// A read changes nothing.
     pub async fn page(&self) -> Result<Page<(K, V)>, QueryError> {
         self.mistake.clone().map_or(Ok(()), Err)?;
-        Ok(self.items.access.page(&self.selection).await?.decode(decode))
+        let access = &self.items.access;
+        let page = access.page(&self.selection).await?;
+        if !self.is_paged && page.next.is_some() {
+            warn_of_cut_page(access.gate.namespace.node(), access.name, "limit");
+        }
+        Ok(page.decode(decode))
     }
 }
 

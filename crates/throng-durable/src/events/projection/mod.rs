@@ -17,6 +17,7 @@ mod handler;
 mod monitor;
 mod own_record;
 mod pace;
+mod past_events;
 mod read_model;
 mod reader;
 mod runner;
@@ -28,10 +29,10 @@ use std::{
     collections::BTreeMap,
     fmt,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use throng_codec::key;
@@ -69,6 +70,7 @@ use crate::{
     process::DurableOptions,
     store::{Store, StoreError},
     table::TableSet,
+    time::Timestamp,
 };
 
 /// Runs a projection or an event handler, on one of the nodes that share a store. Cloning gives another
@@ -131,6 +133,10 @@ struct Projection {
     layout: Layout,
     store: Store,
     model: Box<dyn ReadModel>,
+    /// The time of the earliest events that it takes, if the application has chosen one.
+    since: OnceLock<SystemTime>,
+    /// When this program made it.
+    made_at: Timestamp,
     reads: BTreeMap<Partition, SharedReads>,
     /// Whether it has found that none of its tables was deleted before this program opened it.
     has_all_tables: AtomicBool,
@@ -234,6 +240,8 @@ impl Projector {
             layout,
             store: aggregates.store().clone(),
             model: Box::new(model),
+            since: OnceLock::new(),
+            made_at: Timestamp::now(&aggregates.store().node().clock()),
             reads: Partition::all(layout).into_iter().map(|each| (each, SharedReads::default())).collect(),
             has_all_tables: AtomicBool::new(false),
             observations: Observations::default(),
@@ -247,6 +255,20 @@ impl Projector {
         #[cfg(feature = "schema")]
         projection.store.declare_processes(&projection.name, super::types::of_projector::<Runner>());
         Projector { projection, runners }
+    }
+
+    /// Ignores the events from before a time. With `SystemTime::UNIX_EPOCH`, it takes all events.
+    ///
+    /// Under the new defaults, a new [event handler](Self::handler) needs this if the store has events
+    /// already. It waits otherwise, so that it does not send a mail for each past event.
+    ///
+    /// # Panics
+    ///
+    /// If the projector has such a time already.
+    #[must_use]
+    pub fn since(self, time: SystemTime) -> Self {
+        self.projection.since.set(time).expect("a projector has only one `since`");
+        self
     }
 
     /// Spreads projectors over the nodes of a cluster. Without it, the first node that starts a projector

@@ -1,6 +1,6 @@
 //! What a runner needs of the place where events take effect.
 
-use std::{future::ready, pin::Pin};
+use std::{future::ready, pin::Pin, time::SystemTime};
 
 use crate::{
     events::{
@@ -57,6 +57,8 @@ pub struct Advance {
 pub(super) struct Batch {
     /// Their revisions are [public positions](Feed::public_position).
     pub(super) events: Vec<Change>,
+    /// Earlier events are left out.
+    pub(super) since: Option<SystemTime>,
     pub(super) advances: Vec<Advance>,
     /// Replaces the record of the projection.
     pub(super) record: Transaction,
@@ -111,8 +113,15 @@ impl Batch {
             true => decode_marker(change).map(ModelInput::Erased),
             false => decode_change::<A>(change).map(ModelInput::Event),
         };
-        let events = self.events.iter().map(decode).collect::<Result<_, EventError>>();
-        events.map_err(|error| Failure::Undecodable(error.to_string()))
+        let events = self.events.iter().map(decode).collect::<Result<Vec<_>, EventError>>();
+        let mut events = events.map_err(|error| Failure::Undecodable(error.to_string()))?;
+        if let Some(since) = self.since {
+            events.retain(|input| match input {
+                ModelInput::Event(event) => event.time >= since,
+                ModelInput::Erased(erased) => erased.time >= since,
+            });
+        }
+        Ok(events)
     }
 }
 

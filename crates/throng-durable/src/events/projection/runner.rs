@@ -183,6 +183,7 @@ impl Run {
         if let Some(other) = namesakes.iter().find(|other| !self.projection.owns(&other.record)) {
             return Err(Failure::Misconfigured(name_conflict(&other.record)));
         }
+        self.projection.check_past_events().await?;
         let mut predecessor = self.projection.predecessor().await?;
         if predecessor.is_some() && !model.has_entries().await? {
             predecessor = None;
@@ -244,7 +245,8 @@ impl Run {
         events.retain(|event| event.value.is_some());
         events.retain(|event| event.key.starts_with(&prefix) && Some(event.revision.0) != record.skip);
         let advanced = record.advanced_to(advances.iter().map(|advance| (advance.feed, advance.to)));
-        let batch = Batch { events, advances, record: self.replacement(&advanced, revision) };
+        let since = self.projection.since.get().copied();
+        let batch = Batch { events, since, advances, record: self.replacement(&advanced, revision) };
         let stop_at_event = |reason| StoredStop { position, ..general_stop(reason) };
         let failed = |cause| stop_at_event(format!("processing {last_event} failed: {cause}"));
         let projected = catching(model.project(store, batch)).await;

@@ -67,6 +67,8 @@ pub(crate) struct GateState {
     pub(crate) rejection: Option<Box<DurableError>>,
     /// The fields of the stored state that its type lacks.
     pub(crate) unknown_fields: Option<Box<UnknownFields>>,
+    /// While timers go before the next request: the next number of the `Durable` when the first did.
+    pub(crate) timers_first_since: Option<u64>,
     pub(super) memory: Option<MemoryCharge>,
     /// Whether the memory budget has asked for its passivation since its last message.
     is_evicted: bool,
@@ -106,6 +108,7 @@ impl OutputGate {
             takes_turns,
             rejection: None,
             unknown_fields: None,
+            timers_first_since: None,
             memory: None,
             is_evicted: false,
         };

@@ -5,6 +5,7 @@
 //! the same order.
 
 mod admission;
+mod overdue_timers;
 
 use std::{collections::VecDeque, mem, sync::Arc};
 
@@ -12,8 +13,8 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::current_process, ProcessId};
 use tokio::sync::{Notify, futures::Notified};
 
-use self::admission::KeyPermit;
 pub(crate) use self::admission::{Next, Standing};
+use self::{admission::KeyPermit, overdue_timers::TriedTimers};
 use super::{DurableOptions, namespace::Namespace, request::Request, request::UNDO_NAME, trace::step::Step};
 use crate::store::{Backlog, StoreError};
 
@@ -42,6 +43,7 @@ struct QueueState {
     tickets: usize,
     permit: Option<Box<KeyPermit>>,
     backlog: Option<Box<Backlog>>,
+    tried_timers: Option<Box<TriedTimers>>,
     /// Whether the process runs without requests too.
     is_permanent: bool,
     /// What the first calls wait for.

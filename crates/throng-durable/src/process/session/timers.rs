@@ -6,6 +6,7 @@ use super::Session;
 use crate::{
     format::{MESSAGES, MessageKey, Timer},
     process::{DurableError, changes::PendingWrite},
+    time::Timestamp,
 };
 
 const TIMERS_MAX: usize = 1_024;
@@ -51,6 +52,18 @@ impl Session {
         self.turn.as_ref().filter(|turn| !turn.is_message)?;
         self.timer(name)
             .filter(|timer| self.record.timers.get(name).is_some_and(|stored| stored.id == timer.id))
+    }
+
+    pub(crate) fn has_timers(&self) -> bool {
+        !self.record.timers.is_empty()
+    }
+
+    /// The timers that are due, the earliest first.
+    pub(crate) fn due_timers(&self, now: Timestamp) -> Vec<(String, Timer)> {
+        let due = self.record.timers.iter().filter(|(_, timer)| timer.due <= now);
+        let mut due = Vec::from_iter(due.map(|(name, timer)| (name.clone(), *timer)));
+        due.sort_by_key(|(_, timer)| (timer.due, timer.id));
+        due
     }
 
     fn timers(&self) -> &BTreeMap<String, Timer> {

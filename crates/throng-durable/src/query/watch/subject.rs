@@ -34,7 +34,7 @@ pub(super) enum Question {
         allows_stale: bool,
         is_backward: bool,
         count_max: Option<usize>,
-        scan_limit: usize,
+        scan_limit: Option<usize>,
         /// Their addresses, which the clones of a query share.
         filters: Vec<usize>,
     },
