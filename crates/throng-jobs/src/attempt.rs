@@ -53,6 +53,8 @@ pub(crate) struct Attempt {
     pub(crate) grant: Grant,
     /// The revision of its assignment.
     pub(crate) revision: Revision,
+    /// Whether its queue had so many free slots that it may keep its own for a short wait.
+    pub(crate) may_linger: bool,
     /// Says that the job has received a signal or a reply.
     pub(crate) notice: Notify,
     /// The context of its span, which is the parent of its steps.
@@ -96,6 +98,7 @@ impl Attempt {
             record,
             grant,
             revision,
+            may_linger: false,
             notice: Notify::new(),
             trace: OnceLock::new(),
             findings,
@@ -235,6 +238,13 @@ impl Attempt {
             let problem =
                 if retry_at.is_some() { "an attempt of a job failed; retrying" } else { "a job failed" };
             warn_limited(name, problem, &format_args!("{}: {error}", self.job));
+        }
+        if let Outcome::Blocked(problem) = outcome {
+            warn_limited(
+                name,
+                "this worker cannot go on with a job",
+                &format_args!("{}: {problem}", self.job),
+            );
         }
     }
 }

@@ -103,6 +103,13 @@ impl Members {
     }
 
     /// Whether a worker of an earlier release may become a dispatcher, and drop what it does not know.
+    /// Whether the attempts of a queue may have to share a limit beyond that of their node.
+    pub(crate) fn limits_concurrency(&self, queue: &str) -> bool {
+        let mut declared = self.workers.values().filter_map(|worker| worker.queues.get(queue)?.limits);
+        self.overrides.contains_key(queue)
+            || declared.any(|limits| limits.concurrency.is_some() || limits.concurrency_per_key.is_some())
+    }
+
     pub(crate) fn has_older_release(&self) -> bool {
         !self.workers.values().all(Declaration::is_current)
     }

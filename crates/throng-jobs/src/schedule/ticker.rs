@@ -1,6 +1,6 @@
 //! Enqueues the ticks of one schedule, on the newest worker that declares it (H15, H17, H18).
 
-use std::{future::pending, sync::Arc};
+use std::{future::pending, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use throng_durable::{Revision, StoreError, Transaction};
@@ -9,7 +9,7 @@ use throng_runtime::{
     NodeClock,
     status::{Column, Row, StatusTable},
 };
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{LATE_MAX, Schedule, is_paused, previous};
 use crate::{
@@ -22,6 +22,9 @@ use crate::{
     session::{Session, Stage, pause_after},
     wakeups::{Hint, POLL_INTERVAL, RETRY_PAUSE, Retries, pause_max},
 };
+
+/// How often a ticker that waits for a tick reads its record.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 static TICKERS: StatusTable<TickerRow, 1, 2> = StatusTable::new(
     "job_schedule",
@@ -146,12 +149,17 @@ impl<'a> Ticker<'a> {
     async fn serve(mut self, row: &TickerRow) -> Result<(), StoreError> {
         let DeclaredSchedule { name, schedule, job: next } = self.declared;
         let store = &self.session.store;
+        let mut checked_at = Instant::now();
         while let Some(first) = schedule.next(self.record.position) {
             *row.times.lock() = Some((self.record.position, first));
             while first > now(store) {
                 self.check_clock();
                 // The wall clock may jump.
                 sleep(first.since(now(store)).min(pause_max(store, POLL_INTERVAL))).await;
+                if checked_at.elapsed() >= CHECK_INTERVAL {
+                    self.check_record().await?;
+                    checked_at = Instant::now();
+                }
             }
             if let Some((_, job)) = self.record.last.as_ref()
                 && !schedule.allows_overlap
@@ -202,6 +210,12 @@ impl<'a> Ticker<'a> {
             transaction.require(&SCHEDULES, name, self.revision).put(&SCHEDULES, name, encode(&self.record));
         self.revision = self.session.store.commit(transaction).await?.pop();
         Ok(())
+    }
+
+    /// Fails if another worker has written the record. A worker can come and go without this one noticing.
+    async fn check_record(&self) -> Result<(), StoreError> {
+        let entry = self.session.store.get(&SCHEDULES, self.declared.name.as_bytes()).await?;
+        if entry.map(|entry| entry.revision) == self.revision { Ok(()) } else { Err(StoreError::Conflict) }
     }
 
     /// Warns if the schedule's position is far ahead of this clock. Moving it back could repeat ticks (H15).

@@ -3,6 +3,8 @@
 use std::{pin::pin, sync::Arc};
 
 use futures_util::future::BoxFuture;
+use throng_codec::{UnknownFields, stored};
+use throng_runtime::__private::warn_limited;
 
 use crate::{
     Job, JobCtx,
@@ -38,6 +40,7 @@ async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
         Ok(job) => job,
         Err(error) => return Outcome::Blocked(cut_error(error.to_string())),
     };
+    warn_of_unknown_arguments(&attempt, &job, &arguments);
     let policy = job.options().policy;
     attempt.begin(policy);
     let changes = StepChanges { removed: J::REMOVED_STEPS, renamed: J::RENAMED_STEPS };
@@ -50,6 +53,26 @@ async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
         }
     });
     drive(&ctx, function).await
+}
+
+/// A later release may have enqueued the job, or a deploy may have renamed a field.
+fn warn_of_unknown_arguments<J: Job>(attempt: &Attempt, job: &J, stored: &[u8]) {
+    let mut known = Vec::with_capacity(stored.len());
+    if stored::encode(job, &mut known).is_ok()
+        && let Some(unknown) = UnknownFields::find::<J>(stored, &known, &[])
+    {
+        report_unknown_arguments(attempt, unknown);
+    }
+}
+
+fn report_unknown_arguments(attempt: &Attempt, mut unknown: UnknownFields) {
+    let mut paths = unknown.kept();
+    paths.append(&mut unknown.take_lost());
+    if !paths.is_empty() {
+        let job = &attempt.job;
+        let detail = format_args!("{job} has {paths:?}; if a job needs a new field, raise `Job::VERSION`");
+        warn_limited(&job.name, "a job runs without arguments that this program does not know", &detail);
+    }
 }
 
 /// Returns `None` if the attempt may not begin. The future is boxed, so that it is compiled in this crate and

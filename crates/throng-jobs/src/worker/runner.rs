@@ -97,7 +97,8 @@ impl Runner<'_> {
     }
 
     fn start(&mut self, job: JobRef, record: Record, revision: Revision, lease_use: Option<Arc<LeaseUse>>) {
-        let attempt = Arc::new(Attempt::new(self.session, job, record, revision));
+        let may_linger = self.has_spare_slots();
+        let attempt = Arc::new(Attempt { may_linger, ..Attempt::new(self.session, job, record, revision) });
         let number = attempt.grant.number;
         if planted!(self.session.fault, RestartsStaleAssignment) && self.attempts.contains_key(&number) {
             return;
@@ -128,6 +129,13 @@ impl Runner<'_> {
         }));
         let earlier = self.attempts.insert(number, Started { attempt, process, is_killed: false });
         assert!(earlier.is_none(), "an assignment is read once");
+    }
+
+    /// Whether half of this node's slots stay free after one more start, and no other limit counts attempts.
+    fn has_spare_slots(&self) -> bool {
+        let limits = self.settings.queues.get(self.queue).copied().unwrap_or_default();
+        self.attempts.len() < limits.concurrency_per_node as usize / 2
+            && !self.session.membership.latest.borrow().limits_concurrency(self.queue)
     }
 
     fn end(&mut self, number: u64, exit: &Exit) {

@@ -24,12 +24,13 @@ use super::{
     JobCtx, cache,
     inbound::Inbound,
     journal::Journal,
+    linger::Linger,
     loading::{read_journal, read_received},
     storage::Batch,
     turns::{Decision, Moment},
 };
 use crate::{
-    format::{Outcome, Timestamp},
+    format::{AT_ONCE, Footprint, Outcome, Timestamp},
     limits::cut_error,
 };
 
@@ -50,6 +51,7 @@ struct Driver<'a> {
     between_since: Option<Instant>,
     /// Since when the replay has waited for a record to be reached.
     diverged_since: Option<Instant>,
+    linger: Linger,
 }
 
 /// The result of a read or a commit. `None` means that the attempt has lost its assignment.
@@ -75,6 +77,7 @@ pub(crate) async fn drive(ctx: &JobCtx, function: Function<'_>) -> Outcome {
         signals_read_at: Timestamp(0),
         between_since: Some(Instant::now()),
         diverged_since: None,
+        linger: Linger::default(),
     };
     let outcome = driver.run(function).await;
     let ignored = ctx.turns.lock().ignored_record();
@@ -109,9 +112,10 @@ impl Driver<'_> {
     async fn run(&mut self, mut function: Function<'_>) -> Outcome {
         loop {
             if let Some(outcome) = self.poll_until_idle(&mut function).await {
-                return outcome;
+                return self.check_end(outcome).await;
             }
             let decision = self.decide();
+            let decision = self.delay_suspension(decision);
             self.start_operation(&decision);
             if decision != Decision::Between {
                 self.between_since = None;
@@ -150,6 +154,28 @@ impl Driver<'_> {
         }
     }
 
+    /// Blocks a job that would end before it has reached its records, as after a deploy that adds a check.
+    async fn check_end(&mut self, outcome: Outcome) -> Outcome {
+        let attempt = &*self.ctx.attempt;
+        if !outcome.is_final() || attempt.record.footprint == Footprint::Nothing {
+            return outcome;
+        }
+        let needs_journal = {
+            let turns = self.ctx.turns.lock();
+            !turns.is_loaded && turns.unreached.is_enforced
+        };
+        if needs_journal {
+            let read =
+                self.operation.take().unwrap_or_else(|| read_journal(attempt).map(Done::Journal).boxed());
+            let done = read.await;
+            if !self.accept(done) {
+                return Outcome::Returned;
+            }
+        }
+        let problem = self.ctx.turns.lock().skipped_record();
+        problem.map_or(outcome, |problem| Outcome::Blocked(cut_error(problem)))
+    }
+
     /// Polls the function until it returns or times out, or until it is idle, which gives `None`. The work of
     /// steps is polled only in the first pass, so that work which keeps yielding delays no other step.
     async fn poll_until_idle(&mut self, function: &mut Function<'_>) -> Option<Outcome> {
@@ -184,7 +210,7 @@ impl Driver<'_> {
         self.woken.is_set.load(SeqCst)
     }
 
-    fn decide(&self) -> Decision {
+    fn decide(&mut self) -> Decision {
         let attempt = &self.ctx.attempt;
         let moment = Moment {
             now: attempt.now(),
@@ -197,11 +223,32 @@ impl Driver<'_> {
         let mut turns = self.ctx.turns.lock();
         let decision = turns.decide(moment);
         let woken = mem::take(&mut turns.woken);
+        let is_probe = turns.has_probed;
         drop(turns);
         for waker in woken {
             waker.wake();
         }
+        if is_probe {
+            // Only the futures that are still awaited take the new waker.
+            self.woken = Arc::default();
+        }
         decision
+    }
+
+    /// Turns a suspension into a wait while a long workflow lingers.
+    fn delay_suspension(&mut self, decision: Decision) -> Decision {
+        let attempt = &self.ctx.attempt;
+        let Decision::Suspend { until, .. } = decision else { return decision };
+        if !attempt.may_linger || until == AT_ONCE || attempt.session.is_stopping() {
+            return decision;
+        }
+        let turns = self.ctx.turns.lock();
+        let time = self.linger.time_left(turns.journal.committed_number, Instant::now());
+        let end = attempt.now().plus(time);
+        if time.is_zero() || (until > end && turns.awaits_only_sleeps()) {
+            return decision;
+        }
+        Decision::Wait(until.min(end))
     }
 
     fn start_operation(&mut self, decision: &Decision) {
@@ -306,7 +353,23 @@ impl Driver<'_> {
     fn suspended(&self, until: Timestamp, waits: Vec<String>) -> Outcome {
         let awaited_children = self.ctx.turns.lock().awaited_children();
         self.ctx.attempt.findings.lock().awaited_children = awaited_children;
+        if until != AT_ONCE && self.awaits_other_future() {
+            let job = &self.ctx.attempt.job;
+            let detail = format_args!(
+                "{job} waits for {waits:?}; use `job.sleep` in place of tokio's `sleep` or `timeout`, and put \
+                 other work into a step"
+            );
+            warn_limited(&job.name, "a suspension drops a future that is no step", &detail);
+        }
         Outcome::Suspended { until, waits }
+    }
+
+    /// Whether the function certainly awaits a future that is no step. A combinator that has wakers of its
+    /// own, such as `FuturesUnordered`, hides that.
+    fn awaits_other_future(&self) -> bool {
+        let turns = self.ctx.turns.lock();
+        let direct_steps = turns.clones_of(&Waker::from(self.woken.clone()));
+        direct_steps == turns.awaited_steps() && Arc::strong_count(&self.woken) > 1 + direct_steps
     }
 
     fn timed_out(&self) -> Outcome {

@@ -13,6 +13,7 @@ mod ctx;
 mod driver;
 mod inbound;
 mod journal;
+mod linger;
 mod loading;
 mod step;
 mod step_changes;

@@ -45,7 +45,7 @@ pub(super) struct Turns {
     /// Why the job is blocked.
     pub(super) problem: Option<String>,
     /// Whether the last decision was a `probe`, which finds out which steps are still awaited.
-    has_probed: bool,
+    pub(super) has_probed: bool,
     /// Whether a `probe` has run since the last turn was offered.
     has_probed_since_turn: bool,
     /// The repeating signals that this attempt has waited for.
@@ -229,6 +229,14 @@ impl Turns {
         }
         self.offer(name, Turn::Return);
         Decision::Poll
+    }
+
+    pub(super) fn awaited_steps(&self) -> usize {
+        self.open.values().filter(|step| step.state == StepState::Awaited).count()
+    }
+
+    pub(super) fn awaits_only_sleeps(&self) -> bool {
+        self.open.values().all(|step| step.kind == StepKind::Sleep || step.state != StepState::Awaited)
     }
 
     pub(super) fn awaited_children(&self) -> u32 {

@@ -78,7 +78,7 @@ impl Turns {
     }
 
     /// Why the workflow may not do anything new.
-    pub(super) fn skipped_record(&mut self) -> Option<String> {
+    pub(in crate::workflow) fn skipped_record(&mut self) -> Option<String> {
         self.skipped_before(UNFINISHED)
     }
 

@@ -40,6 +40,15 @@ async fn added_wait(job: &JobCtx, provider: &Provider) -> JobResult<String> {
     original(job, provider).await
 }
 
+async fn ends_at_once(_: &JobCtx, _: &Provider) -> JobResult<String> {
+    Ok("skipped".into())
+}
+
+async fn added_check(job: &JobCtx, provider: &Provider) -> JobResult<String> {
+    provider.step(job, "log 1").await?;
+    Err(JobError::permanent("no longer allowed"))
+}
+
 async fn declared(job: &JobCtx, provider: &Provider) -> JobResult<String> {
     steps(job, provider, &["pay", "notify ada"]).await
 }
@@ -52,7 +61,9 @@ async fn waiting(app: &mut App) -> JobHandle<Flow> {
 
 #[tokio::test(start_paused = true)]
 async fn h37_a_changed_workflow_is_blocked_without_an_effect_until_its_code_fits() {
-    let changes: [(Script, &str); 4] = [
+    let changes: [(Script, &str); 6] = [
+        (script!(ends_at_once), "log 1"),
+        (script!(added_check), "charge"),
         (script!(renamed), "charge"),
         (script!(removed), "log 1"),
         (script!(added), "log 1"),
@@ -205,5 +216,38 @@ async fn h3_an_enqueue_replaces_a_cancelled_job_and_earlier_defaults_say_that_th
         sleep(SECOND).await;
         assert_eq!(app.provider.count("charge"), runs);
         assert_eq!(log.lines_with("new defaults").len(), 2 - runs);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn h22_a_suspension_that_drops_a_timeout_of_tokio_is_a_warning() {
+    async fn times_out(job: &JobCtx, _: &Provider) -> JobResult<String> {
+        tokio::time::timeout(SECOND, job.wait_for(&GO, DAY)).await?;
+        Ok(String::new())
+    }
+    async fn uses_only_steps(job: &JobCtx, provider: &Provider) -> JobResult<String> {
+        let mut finished = stream::iter(["a", "b"]).map(|name| provider.step(job, name)).buffered(2).boxed();
+        while finished.next().await.is_some() {}
+        sleep(SECOND).await;
+        let mut nested = stream::FuturesUnordered::from_iter([job.sleep("c", DAY)]);
+        tokio::select! {
+            _ = job.wait_for(&GO, DAY) => {}
+            _ = nested.next() => {}
+        }
+        job.wait_for(&ITEM, DAY).await;
+        Ok(String::new())
+    }
+    let cases: [(Script, usize); 2] = [(script!(uses_only_steps), 0), (script!(times_out), 1)];
+    for (script, warnings) in cases {
+        let (log, _guard) = Log::capture();
+        let mut app = App::paused();
+        let job = app.run(script).await;
+        app.until(&job, Suspended, "signal:go").await;
+        assert_eq!(log.lines_with("drops a future that is no step").len(), warnings);
+        if warnings == 0 {
+            job.signal(&GO, 1).await.unwrap();
+            app.until(&job, Suspended, "signal:item").await;
+            assert_eq!(log.lines_with("WARN"), [""; 0]);
+        }
     }
 }

@@ -1,13 +1,15 @@
-//! The reads of a workflow grow no faster than its steps (H22).
+//! The reads and the replays of a workflow grow no faster than its steps (H22).
+
+use std::cell::Cell;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize};
 use throng::jobs::*;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{
-    DAY, MINUTE, SECOND,
-    app::{App, Script, child, outcome},
+    DAY, MILLISECOND, MINUTE, SECOND,
+    app::{App, GO, Script, child, outcome},
     provider::Provider,
 };
 
@@ -63,6 +65,63 @@ async fn h22_the_reads_of_sleeps_and_signals_in_a_row_grow_linearly() {
         Ok("done".into())
     }
     assert_linear(script!(flow), 15, true).await;
+}
+
+thread_local! {
+    /// How often a script has reached a step, also in a replay.
+    static REACHED: Cell<u32> = const { Cell::new(0) };
+}
+
+async fn children_in_tens(job: &JobCtx, _: &Provider) -> JobResult<String> {
+    let children = stream::iter(0..job.id().parse::<u32>()?).map(|number| {
+        REACHED.set(REACHED.get() + 1);
+        child(job, number)
+    });
+    children.buffer_unordered(10).boxed().try_collect::<Vec<_>>().await?;
+    Ok("done".into())
+}
+
+#[tokio::test(start_paused = true)]
+async fn h22_ten_times_the_children_or_short_sleeps_replay_at_most_ten_times_the_steps() {
+    async fn sleeps(job: &JobCtx, _: &Provider) -> JobResult<String> {
+        for number in 0..job.id().parse::<u32>()? {
+            REACHED.set(REACHED.get() + 1);
+            job.sleep(&number.to_string(), 50 * MILLISECOND).await;
+        }
+        Ok("done".into())
+    }
+    let scripts: [Script; 2] = [script!(children_in_tens), script!(sleeps)];
+    for script in scripts {
+        let mut reached = Vec::new();
+        for size in ["60", "600"] {
+            let mut app = App::paused();
+            app.deploy::<1>(script).await;
+            assert_eq!(outcome(&app.enqueue(size).await).await, "done");
+            reached.push(REACHED.take());
+        }
+        assert!(reached[1] <= 10 * reached[0], "{reached:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn h22_a_workflow_that_lingers_keeps_no_slot_that_another_job_may_need() {
+    async fn long(job: &JobCtx, provider: &Provider) -> JobResult<String> {
+        for number in 0..job.id().parse::<u32>()? {
+            provider.step(job, &number.to_string()).await?;
+        }
+        job.wait_for(&GO, DAY).await;
+        Ok("done".into())
+    }
+    let queue = || Queue::new("default");
+    for queue in [queue().concurrency(1), queue().concurrency_per_node(1), queue().concurrency_per_key(1)] {
+        let mut app = App::paused();
+        app.run_with(script!(long), |worker| worker.queue(queue.clone())).await;
+        let job = app.enqueue("400").await;
+        app.provider.until_called("399").await;
+        let began = Instant::now();
+        app.until(&job, JobState::Suspended, "signal:go").await;
+        assert!(began.elapsed() < SECOND);
+    }
 }
 
 #[tokio::test(start_paused = true)]
