@@ -56,6 +56,12 @@ impl Live {
     /// When `routes` has a route for `/live/client.js`.
     pub fn endpoint(&self, routes: Router) -> EndpointBuilder {
         let shared = &self.0;
+        // A test on a paused clock has no browser.
+        if let Err(error) = shared.client.check()
+            && !shared.node.clock().is_virtual()
+        {
+            tracing::warn!("{error}");
+        }
         // `with_state` builds the layers once, which axum would otherwise do for each request.
         let routes: Router =
             routes.layer(from_fn_with_state(shared.clone(), route::around_routes)).with_state(());

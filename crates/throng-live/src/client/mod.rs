@@ -97,10 +97,9 @@ impl Client {
         self.0.clone().map(drop)
     }
 
-    /// Serves `/live/client.js`. Without the packages it logs the error, and the script shows it on the page.
+    /// Serves `/live/client.js`. Without the packages, the script shows the error on the page.
     pub(crate) fn routes(&self) -> Router {
         let script = self.0.clone().unwrap_or_else(|error| {
-            tracing::warn!("{error}");
             NOT_INSTALLED.replace("MESSAGE", &Value::from(error.0).to_string()).into()
         });
         Router::new().route("/live/client.js", serve(script)).route("/live/confirm.js", serve(CONFIRM.into()))

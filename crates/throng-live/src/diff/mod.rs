@@ -8,7 +8,7 @@ mod json;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use std::hash::RandomState;
+use std::{hash::RandomState, sync::Arc};
 
 use self::digest::{Digest, OldRows};
 use self::json::Json;
@@ -23,12 +23,16 @@ pub(crate) struct Sent {
     words: Box<[u64]>,
     /// Random, so that a user cannot hide a change by choosing two texts with one hash.
     seed: RandomState,
+    /// The references of the streams that the page has.
+    streams: Box<[u64]>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Outcome {
     /// The number of rows whose key an earlier row of their list has.
     pub(crate) repeated_keys: usize,
+    /// A stream whose container has returned to the page without its rows.
+    pub(crate) emptied_stream: Option<Arc<str>>,
 }
 
 impl Sent {
@@ -43,10 +47,15 @@ impl Sent {
             shared: Vec::new(),
             list_depth: 0,
             is_in_stream: false,
+            streams: Vec::new(),
         };
         differ.root(Digest::new(&self.words));
         self.words = differ.words.into_boxed_slice();
-        Outcome { repeated_keys: html.tree.repeated_keys }
+        let mut new_streams =
+            differ.streams.iter().filter(|(reference, _)| !self.streams.contains(reference));
+        let emptied_stream = new_streams.find_map(|(_, name)| name.clone());
+        self.streams = differ.streams.iter().map(|(reference, _)| *reference).collect();
+        Outcome { repeated_keys: html.tree.repeated_keys, emptied_stream }
     }
 }
 
@@ -61,6 +70,8 @@ struct Differ<'a> {
     shared: Vec<&'static Template>,
     list_depth: usize,
     is_in_stream: bool,
+    /// The reference of each stream, and its name if the client should have rows of it.
+    streams: Vec<(u64, Option<Arc<str>>)>,
 }
 
 impl Differ<'_> {
@@ -164,6 +175,9 @@ impl Differ<'_> {
 
     fn stream(&mut self, list: &List<'_>, changes: &Changes, old: Option<Digest<'_>>) -> bool {
         let old = self.header(digest::stream(list.template), list.template, old);
+        if !self.is_in_stream {
+            self.streams.push((changes.reference, changes.name_if_filled.clone()));
+        }
         let words_without_rows = self.words.len();
         let was_in_stream = std::mem::replace(&mut self.is_in_stream, true);
         self.rows(list, OldRows::default());

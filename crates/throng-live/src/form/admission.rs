@@ -127,11 +127,26 @@ impl FormOffer {
         }
         for (name, field) in self.form.fields.iter().filter(|(_, field)| field.is_multiple_choice) {
             let Some(texts) = sent.values.get_mut(name) else { continue };
-            for stored in shown.stored(name) {
+            // The user has removed the others while a select showed them.
+            for stored in shown.stored(name).iter().filter(|stored| shown.get(name).contains(stored)) {
                 let is_of_one_box = ["", "true", "false"].contains(&stored.as_str());
                 if !is_of_one_box && !field.offers(stored) && !texts.contains(stored) {
                     texts.push(stored.clone());
                 }
+            }
+        }
+    }
+
+    /// Clears each radio button that the user had chosen, and whose option has gone. A browser sends nothing.
+    pub(super) fn clear_withdrawn_choices(&self, sent: &mut Texts, shown: &Texts) {
+        for (name, field) in self.form.fields.iter().filter(|(_, field)| field.is_radio && !field.is_streamed)
+        {
+            let is_withdrawn = |text: &String| !text.is_empty() && !field.offers(text);
+            if !shown.is_from_record(name)
+                && field.disabled.is_empty()
+                && shown.get(name).iter().any(is_withdrawn)
+            {
+                sent.values.entry(name.clone()).or_default();
             }
         }
     }

@@ -8,6 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
+use throng_codec::{Canonical, stored};
 
 use super::{
     Form, FormErrors, Validate, WHOLE_FORM,
@@ -56,6 +57,8 @@ struct Change {
     path: Vec<String>,
     before: Json,
     after: Json,
+    /// Whether the user has not seen `before`, because the page has got it by a reconnect.
+    is_contested: bool,
 }
 
 /// The error of [`Changes::apply`]. [`Form::show_conflict`] shows it to the user.
@@ -81,20 +84,19 @@ impl<T: Serialize + DeserializeOwned + Validate> Form<T> {
         match &texts.record {
             Some(record) => {
                 let edited = &texts.edits.edited;
-                let whole = Change {
-                    path: Vec::new(),
-                    before: Some(record.json.clone()),
-                    after: Some(after.clone()),
-                };
+                let whole = Change::new(Vec::new(), Some(record.json.clone()), Some(after.clone()));
                 whole.split(edited, &edited.iter().flat_map(|name| prefixes(name)).collect(), &mut fields);
+                for change in &mut fields {
+                    let name = name_of(&change.path);
+                    let mut contested = texts.edits.contested.iter();
+                    change.is_contested = contested.any(|field| prefixes(field).any(|outer| outer == name));
+                }
                 for (path, current) in &texts.edits.conflicts {
-                    if fields.extract_if(.., |change| change.path.starts_with(path)).count() > 0 {
-                        let (_, after) = find(&after, path);
-                        fields.push(Change { path: path.clone(), before: current.clone(), after });
-                    }
+                    fields.retain(|change| !change.path.starts_with(path));
+                    fields.push(Change::new(path.clone(), current.clone(), find(&after, path).1));
                 }
             }
-            None => fields.push(Change { path: Vec::new(), before: None, after: Some(after) }),
+            None => fields.push(Change::new(Vec::new(), None, Some(after))),
         }
         Some(Changes { fields, record: PhantomData })
     }
@@ -102,7 +104,10 @@ impl<T: Serialize + DeserializeOwned + Validate> Form<T> {
     /// Shows an error at each field of a conflict. The user's texts stay, and the next save overwrites what
     /// the conflict has reported.
     pub fn show_conflict(&mut self, conflict: &Conflict) {
-        self.edit(|texts| texts.edits.conflicts.extend(conflict.fields.iter().cloned()));
+        self.edit(|texts| {
+            texts.edits.conflicts.extend(conflict.fields.iter().cloned());
+            texts.edits.contested.clear();
+        });
         if conflict.fields.is_empty() {
             return self.add_error(WHOLE_FORM, translate("This form is out of date. Load the page again."));
         }
@@ -133,7 +138,7 @@ impl<T: Serialize + DeserializeOwned + Validate> Changes<T> {
         if self.fields.is_empty() {
             return Ok(());
         }
-        let merged = merge(to_json(record), &self.fields)?;
+        let merged = merge(to_json(record), &self.fields, canonical::<T>)?;
         let merged = serde_json::from_str(&merged).ok().filter(|merged| FormErrors::of(merged).is_ok());
         *record = merged.ok_or(Conflict { fields: Vec::new() })?;
         Ok(())
@@ -141,6 +146,10 @@ impl<T: Serialize + DeserializeOwned + Validate> Changes<T> {
 }
 
 impl Change {
+    fn new(path: Vec<String>, before: Json, after: Json) -> Change {
+        Change { path, before, after, is_contested: false }
+    }
+
     /// Adds the innermost fields that differ. Only edits count: a hash set has another order in each value.
     fn split(self, edited: &BTreeSet<String>, with_edits: &BTreeSet<&str>, changes: &mut Vec<Change>) {
         let name = name_of(&self.path);
@@ -158,17 +167,28 @@ impl Change {
             let path = [self.path.as_slice(), std::slice::from_ref(key)].concat();
             let [before, after] =
                 [&before, &after].map(|side| side.get(key).map(|json| json.get().to_owned()));
-            Change { path, before, after }.split(edited, with_edits, changes);
+            Change::new(path, before, after).split(edited, with_edits, changes);
         }
     }
 }
 
-fn merge(mut json: String, changes: &[Change]) -> Result<String, Conflict> {
+fn merge(
+    mut json: String,
+    changes: &[Change],
+    canonical: fn(&str) -> Option<Vec<u8>>,
+) -> Result<String, Conflict> {
     let mut conflicts = Vec::new();
-    for Change { path, before, after } in changes {
+    for Change { path, before, after, is_contested } in changes {
         let (found, current) = find(&json, path);
         let is_whole = path.is_empty() && before.is_none();
-        let is_expected = [before, after].iter().any(|known| is_same(known.as_deref(), current.as_deref()));
+        // Only the type knows whether the order of a list counts.
+        let is_current = |known: &Json| {
+            *known == current
+                || (has_same_items(known.as_deref(), current.as_deref())
+                    && replace(Some(&json), path, known.as_deref()).and_then(|other| canonical(&other))
+                        == canonical(&json))
+        };
+        let is_expected = (!is_contested && is_current(before)) || is_current(after);
         match replace(Some(&json), path, after.as_deref()) {
             Some(changed) if is_whole || (found.len() == path.len() && is_expected) => json = changed,
             _ => conflicts.push((found.to_vec(), current)),
@@ -208,7 +228,7 @@ fn members(json: Option<&str>) -> Option<BTreeMap<String, &RawValue>> {
 }
 
 /// Compares regardless of the order in maps and lists, which hash maps and hash sets do not keep.
-fn is_same(first: Option<&str>, second: Option<&str>) -> bool {
+fn has_same_items(first: Option<&str>, second: Option<&str>) -> bool {
     fn sorted(json: &str) -> String {
         let Some(children) = children(json) else { return json.to_owned() };
         let is_list = json.starts_with('[');
@@ -220,6 +240,14 @@ fn is_same(first: Option<&str>, second: Option<&str>) -> bool {
         format!("[{}]", entries.join(","))
     }
     first == second || first.map(sorted) == second.map(sorted)
+}
+
+/// Bytes that are equal for two records if these differ only in the order of their sets and maps.
+fn canonical<T: Serialize + DeserializeOwned>(json: &str) -> Option<Vec<u8>> {
+    let record: T = serde_json::from_str(json).ok()?;
+    let mut bytes = Vec::new();
+    stored::encode_plain(&Canonical::sorted(&record), &mut bytes).ok()?;
+    Some(bytes)
 }
 
 fn name_of(path: &[String]) -> String {

@@ -26,11 +26,13 @@ impl Field<'_> {
 
     /// Renders a labelled checkbox, for a `bool`.
     pub fn checkbox(&self, label: &str) -> Html {
+        let attributes = disabled_if_readonly(self.attrs());
+        let is_disabled = attributes.iter().any(|(name, _)| *name == "disabled");
         // Without the hidden input, the browser would not tell whether an unticked box was used.
         html! {
             <div class="field field-checkbox">
-                <input type="hidden" name={self.name()} value="false" disabled={self.is_disabled()}/>
-                <input type="checkbox" {..self.attrs()} value="true" checked={self.is_checked()}/>
+                <input type="hidden" name={self.name()} value="false" disabled={is_disabled}/>
+                <input type="checkbox" {..attributes} value="true" checked={self.is_checked()}/>
                 {self.label(label)}
                 {self.message()}
             </div>
@@ -87,11 +89,13 @@ impl Field<'_> {
             && unlisted.is_empty()
             && !choices.iter().any(|choice| choice.is_chosen || choice.value.is_empty())
             && rendered::has_new_defaults();
-        let attributes = self.attrs();
+        // A stored value that has left the options must not hide behind a blank.
+        let withdrawn = if self.text() == "0" { "" } else { self.text() };
+        let attributes = disabled_if_readonly(self.attrs());
         let shows_blank = lacks_choice && attributes.iter().all(|(name, _)| *name != "multiple");
         html! {
             <select {..attributes}>
-                <option if={shows_blank} value={self.text()} selected></option>
+                <option if={shows_blank} value={self.text()} selected>{withdrawn}</option>
                 <option for={choice in choices} value={choice.value} selected={choice.is_chosen}>
                     {choice.label}
                 </option>
@@ -101,7 +105,7 @@ impl Field<'_> {
     }
 
     fn group(&self, kind: &str, label: &str, choices: &[Choice]) -> Html {
-        let attrs = |index: usize| self.attrs_with_id(format!("{}-{index}", self.id));
+        let attrs = |index: usize| disabled_if_readonly(self.attrs_with_id(format!("{}-{index}", self.id)));
         html! {
             <fieldset class="field" id={self.id}>
                 <legend>{label}</legend>
@@ -126,6 +130,16 @@ impl Field<'_> {
     fn message(&self) -> Html {
         html! { <div class="field-error" id={self.error_id()} aria-live="polite">{self.error()}</div> }
     }
+}
+
+/// Browsers ignore `readonly` on boxes and selects.
+fn disabled_if_readonly(mut attributes: Vec<(&'static str, String)>) -> Vec<(&'static str, String)> {
+    if let Some((name, _)) = attributes.iter_mut().find(|(name, _)| *name == "readonly")
+        && rendered::has_new_defaults()
+    {
+        *name = "disabled";
+    }
+    attributes
 }
 
 pub(super) fn alert(error: Option<&str>) -> Html {

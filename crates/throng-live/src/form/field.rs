@@ -158,10 +158,6 @@ impl<'a> Field<'a> {
         &self.name
     }
 
-    pub(super) fn is_disabled(&self) -> bool {
-        self.attributes.iter().any(|(name, _)| *name == "disabled")
-    }
-
     /// A page never contains a password. A diff returns it, or the client would empty the input.
     pub(super) fn input_value(&self, kind: &str) -> &'a str {
         let texts = &self.state.texts;

@@ -9,7 +9,7 @@ use super::{
     names::{Values, as_row, base_name, is_in_row, prefixes},
     reader::boolean,
     rendered::RenderedForm,
-    row_token::ChangedRows,
+    row_token::{ChangedRows, SEPARATOR},
     texts::{BYTES_MAX, FIELDS_MAX, Texts, is_within_limits},
 };
 
@@ -30,7 +30,7 @@ pub(crate) struct Controls {
     pub(super) is_partial: bool,
     pub(super) changed: Option<String>,
     pub(super) removed: Vec<String>,
-    /// The token of the added and removed rows.
+    /// The token of the added and removed rows, and the base of the record.
     pub(super) rows: Option<String>,
     pub(super) secrets: Vec<String>,
     /// Checkboxes and multiple selects, for which a browser sends nothing without a choice.
@@ -52,6 +52,10 @@ impl Controls {
         self.changed.as_deref() == Some("")
     }
 
+    pub(super) fn row_token(&self) -> Option<&str> {
+        self.rows.as_ref()?.split(SEPARATOR).next().filter(|token| !token.is_empty())
+    }
+
     /// Whether the event has this field, if the page has it.
     pub(super) fn covers(&self, name: &str) -> bool {
         !self.is_partial || self.changed.as_deref().map(base_name) == Some(name)
@@ -60,7 +64,7 @@ impl Controls {
     /// Whether the page can continue with another version of its record.
     pub(super) fn fit(&self, sent: &Texts, record: Option<Mark>) -> bool {
         let (Some(own), Some(other)) = (self.record, record) else { return self.record == record };
-        let has_changed_rows = !self.removed.is_empty() || self.rows.is_some();
+        let has_changed_rows = !self.removed.is_empty() || self.row_token().is_some();
         let has_rows = has_changed_rows || sent.offered.iter().any(|name| is_in_row(name));
         own.id == other.id && (own.rows == other.rows || !has_rows)
     }
@@ -99,6 +103,7 @@ pub(super) fn merge(mut sent: Texts, controls: &Controls, rows: &ChangedRows, sh
     merged.edits.keeps_cleared_texts = sent.edits.keeps_cleared_texts;
     if controls.is_recovery() {
         merged.edits.lost_fields.clone_from(&sent.edits.lost_fields);
+        merged.edits.contested.append(&mut sent.edits.contested);
     }
     if !controls.is_partial {
         for row in withdrawn_rows(&sent, controls, shown) {
@@ -167,7 +172,10 @@ fn keep_locked_values(sent: &mut Texts, controls: &Controls, shown: &Texts) {
         }
     }
     for name in BTreeSet::from_iter(names(&controls.choices)) {
-        if let Some(texts) = sent.values.get_mut(name) {
+        // Under the new defaults, the offer says which values a page could not show.
+        if !sent.edits.keeps_cleared_texts
+            && let Some(texts) = sent.values.get_mut(name)
+        {
             let mut unlisted = shown.unlisted(name);
             unlisted.retain(|text| !texts.contains(text));
             texts.append(&mut unlisted);

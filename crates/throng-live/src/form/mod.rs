@@ -8,6 +8,7 @@
 //! ```
 
 mod admission;
+mod base;
 mod blanks;
 mod changes;
 mod controls;
@@ -21,6 +22,7 @@ mod merge;
 mod names;
 mod number;
 mod offered;
+mod other_types;
 mod passes;
 mod query;
 mod reader;
@@ -283,9 +285,14 @@ impl<T> Form<T> {
 impl State {
     /// Explains a submit that fails only for fields outside of the page.
     fn report_hidden_error(&mut self) {
-        let Texts { offered, changed, values, unused, .. } = &self.texts;
+        let Texts { offered, changed, values, unused, rendered, .. } = &self.texts;
         let is_submit = changed.is_none() && unused.is_empty() && !offered.is_empty();
-        let is_hidden = |name: &str| values.contains_key(name) && !offered.contains(name);
+        let is_unrendered = |name: &str| rendered.as_ref().is_some_and(|fields| !fields.contains(name));
+        let is_hidden = |name: &str| {
+            !offered.contains(name)
+                && name != WHOLE_FORM
+                && (values.contains_key(name) || is_unrendered(name))
+        };
         let Some((name, message)) = self.errors.iter().next() else { return };
         if is_submit && self.errors.iter().all(|(name, _)| is_hidden(name)) {
             let hint = translate("Check the field “{name}”.").replace("{name}", &translate(name));

@@ -43,3 +43,12 @@ pub(super) fn inside<'a, V>(
     // The backslash is the character after the bracket.
     map.range(format!("{parent}[")..format!("{parent}\\"))
 }
+
+/// The texts of a field. `tags[1]` also finds the second text of `tags[]`.
+pub(super) fn texts_of<'a>(values: &'a Values, name: &str) -> &'a [String] {
+    let item = || {
+        let (list, index) = as_row(name)?;
+        values.get(list)?.get(index).map(std::slice::from_ref)
+    };
+    values.get(name).map(Vec::as_slice).or_else(item).unwrap_or_default()
+}

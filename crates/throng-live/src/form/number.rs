@@ -19,21 +19,32 @@ pub(super) fn integer<N: FromStr + Display>(text: &str, min: N, max: N) -> Resul
 }
 
 pub(super) fn float<N: FromStr + Copy + Into<f64>>(text: &str) -> Result<N, String> {
+    // Neither a stored float nor a browser adds such zeros.
+    let number = with_point(text, |decimals| decimals == "000" || is_group_elsewhere(decimals));
+    let number = number.and_then(|text| text.parse::<N>().ok()).filter(|number| (*number).into().is_finite());
+    number.ok_or_else(|| translate("Enter a number, such as 1500 or 1.5."))
+}
+
+/// The text of a decimal type, unless it is ambiguous.
+pub(super) fn decimal(text: &str) -> Option<String> {
+    with_point(text, is_group_elsewhere)
+}
+
+/// "1.500" is 1500 in many languages other than English.
+fn is_group_elsewhere(decimals: &str) -> bool {
+    decimals.len() == 3 && decimals.ends_with('0') && !language().starts_with("en")
+}
+
+/// Replaces a decimal comma, unless a mark may separate thousands. `is_group` judges the digits after a point.
+fn with_point(text: &str, is_group: fn(&str) -> bool) -> Option<String> {
     let text = normalize(text);
     // "1,500" is 1500 in some countries and 1.5 in others.
-    let is_ambiguous = text.split_once(',').is_some_and(|(whole, rest)| whole != "0" && rest.len() == 3);
-    // So is "1.500" outside of English. Neither a stored value nor a browser adds such zeros.
-    let has_zeros = |rest: &str| {
-        rest == "000" || (rest.len() == 3 && rest.ends_with('0') && !language().starts_with("en"))
-    };
-    let is_ambiguous = is_ambiguous
-        || text
-            .split_once('.')
-            .is_some_and(|(whole, rest)| !whole.trim_matches(['-', '0']).is_empty() && has_zeros(rest));
-    match text.replace(',', ".").parse::<N>() {
-        Ok(number) if number.into().is_finite() && !is_ambiguous => Ok(number),
-        _ => Err(translate("Enter a number, such as 1500 or 1.5.")),
-    }
+    let has_ambiguous_comma =
+        text.split_once(',').is_some_and(|(whole, rest)| whole != "0" && rest.len() == 3);
+    let has_ambiguous_point = text
+        .split_once('.')
+        .is_some_and(|(whole, rest)| !whole.trim_matches(['-', '0']).is_empty() && is_group(rest));
+    (!has_ambiguous_comma && !has_ambiguous_point).then(|| text.replace(',', "."))
 }
 
 /// Removes the spaces between groups of three digits, and replaces typographic and full-width characters.

@@ -48,6 +48,7 @@ pub(super) struct OfferedField {
     pub(super) is_hidden: bool,
     /// Whether it has checkboxes or a multiple select, for which a browser sends nothing without a choice.
     pub(super) is_multiple_choice: bool,
+    pub(super) is_radio: bool,
     pub(super) is_secret: bool,
     pub(super) is_button: bool,
     pub(super) is_streamed: bool,
@@ -202,6 +203,7 @@ impl OfferedField {
         let value = value.replace("\r\n", "\n").replace('\r', "\n");
         let is_for_password = tag.attribute("autocomplete").is_some_and(|kind| kind.ends_with("-password"));
         self.is_secret |= kind == "password" || is_for_password;
+        self.is_radio |= kind == "radio";
         self.is_button |= matches!(kind.as_str(), "submit" | "button" | "reset");
         self.is_streamed |= scope.is_streamed;
         if scope.is_disabled {

@@ -7,6 +7,7 @@ use serde::de::{self, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess
 use super::{
     names::child_name,
     number,
+    other_types::adapt,
     passes::{Findings, ReadError},
     shape::Names,
     tree::Tree,
@@ -126,11 +127,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         let text = if self.tree.is_cleared { self.text() } else { self.parse("", Ok) };
-        // An input of the type `datetime-local` leaves out the seconds, which chrono needs.
-        if text.len() == "2000-01-01T00:00".len() && type_name::<V::Value>().ends_with("::NaiveDateTime") {
-            return visitor.visit_str(&format!("{text}:00"));
-        }
-        visitor.visit_str(text)
+        visitor.visit_str(&adapt(text, type_name::<V::Value>()))
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {

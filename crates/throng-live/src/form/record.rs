@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Mutex, PoisonError},
+    sync::{Mutex, OnceLock, PoisonError},
 };
 
 use serde_json::value::RawValue;
@@ -17,6 +17,8 @@ pub(super) struct Record {
     pub(super) json: String,
     pub(super) values: Values,
     pub(super) mark: Mark,
+    /// Its [base](super::base), once a page has shown it.
+    pub(super) base: OnceLock<String>,
     /// For each field with options, its stored values that were never among them.
     unlisted: Mutex<Values>,
 }
@@ -25,7 +27,8 @@ impl Record {
     pub(super) fn new(json: String) -> Record {
         let mut values = Values::new();
         add_json(&mut values, WHOLE_FORM, &json);
-        Record { mark: Mark::of(&json, &values), json, values, unlisted: Mutex::default() }
+        let mark = Mark::of(&json, &values);
+        Record { json, values, mark, base: OnceLock::new(), unlisted: Mutex::default() }
     }
 
     pub(super) fn has(&self, name: &str) -> bool {

@@ -15,10 +15,11 @@ use throng_runtime::__private::warn_limited;
 use super::{
     Controls, State,
     admission::{Excess, FormOffer},
+    base,
     mark::Mark,
     merge,
     names::is_in_row,
-    row_token::RowTokens,
+    row_token::{ChangedRows, RowTokens, SEPARATOR},
     texts::Texts,
 };
 
@@ -139,12 +140,34 @@ impl RenderedForms {
             return (sent, None);
         };
         let texts = &shown.state.texts;
+        let rows = self.restore_from_page(texts, controls, &mut sent);
         if let Some(offer) = enforced {
             offer.keep_unshown(&mut sent, texts);
+            offer.clear_withdrawn_choices(&mut sent, texts);
         }
-        let signed = self.row_tokens.as_ref().zip(controls.rows.as_ref()).filter(|_| controls.is_recovery());
-        let rows = signed.and_then(|(tokens, token)| tokens.open(token, texts)).unwrap_or_default();
+        if enforced.is_some() && sent.changed.is_none() {
+            sent.rendered = Some(shown.fields.clone());
+        }
         (merge::merge(sent, controls, &rows, shown), Some(shown))
+    }
+
+    /// Uses what only the page knows of its form: the version of its record, and its changed rows.
+    fn restore_from_page(&self, shown: &Texts, controls: &Controls, sent: &mut Texts) -> ChangedRows {
+        let (Some(tokens), Some(attribute)) = (&self.row_tokens, &controls.rows) else {
+            return ChangedRows::default();
+        };
+        let mut rows = ChangedRows::default();
+        if controls.is_recovery()
+            && let Some(token) = controls.row_token()
+        {
+            rows = tokens.open(token, shown).unwrap_or_default();
+        }
+        if let Some((_, page_base)) = attribute.split_once(SEPARATOR)
+            && shown.record.as_ref().is_some_and(|record| tokens.base_of(record) != page_base)
+        {
+            base::rebase(tokens.base_key(), page_base, shown, controls, sent, &mut rows);
+        }
+        rows
     }
 
     fn check(&mut self) {
@@ -269,7 +292,7 @@ pub(super) fn has_new_defaults() -> bool {
 
 /// The token for the added and removed rows of a form that is being rendered.
 pub(super) fn row_token(texts: &Texts) -> Option<String> {
-    RENDER.try_with(|render| render.borrow().row_tokens.as_ref()?.sign(texts)).ok()?
+    RENDER.try_with(|render| render.borrow().row_tokens.as_ref()?.attribute(texts)).ok()?
 }
 
 /// Whether the event that is being decoded comes from a form that now edits another record.

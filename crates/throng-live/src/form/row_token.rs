@@ -1,15 +1,19 @@
 //! Proves after a reconnect which rows a view has added to a form, and removed from it. Version 1.
 //!
-//! Only the page still knows them then, and a client could otherwise change any list.
+//! Only the page still knows them then, and a client could otherwise change any list. The page has the token
+//! in `data-rows`, followed by `~` and the [base](super::base) of its record.
 
 use std::{collections::BTreeSet, sync::Arc, time::UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
+use siphasher::sip128::SipHasher13;
 use throng_web::{MaxAge, Tokens};
 
-use super::{names::child_name, texts::Texts};
+use super::{base::BaseKey, names::child_name, record::Record, texts::Texts};
 
 const SALT: &str = "throng live rows 1";
+const BASE_SALT: &str = "throng live base 1";
+pub(super) const SEPARATOR: char = '~';
 
 /// Makes and reads the tokens of one page.
 #[derive(Clone)]
@@ -28,8 +32,30 @@ pub(super) struct ChangedRows {
 }
 
 impl RowTokens {
+    /// What the page has to return with each event of a form.
+    pub(super) fn attribute(&self, texts: &Texts) -> Option<String> {
+        let token = self.sign(texts);
+        let Some(record) = &texts.record else { return token };
+        let mut attribute = format!("{}{SEPARATOR}{}", token.unwrap_or_default(), self.base_of(record));
+        if !texts.edits.contested.is_empty() {
+            attribute = format!("{attribute}.{}", self.base_key().encode_conflicts(&texts.edits.contested));
+        }
+        Some(attribute)
+    }
+
+    pub(super) fn base_of<'a>(&self, record: &'a Record) -> &'a str {
+        record.base.get_or_init(|| self.base_key().encode(&record.values))
+    }
+
+    /// No client ever gets the token from which the key is made.
+    pub(super) fn base_key(&self) -> BaseKey {
+        let secret = self.tokens.sign_at(BASE_SALT, "", UNIX_EPOCH).expect("an empty text fits into a token");
+        let (first, second) = SipHasher13::new().hash(secret.as_bytes()).as_u64();
+        BaseKey(first, second)
+    }
+
     /// The token of a form, if its rows have changed. It has no time, so that it causes no diff.
-    pub(super) fn sign(&self, texts: &Texts) -> Option<String> {
+    fn sign(&self, texts: &Texts) -> Option<String> {
         if texts.edits.lists.is_empty() && texts.edits.removed.is_empty() {
             return None;
         }

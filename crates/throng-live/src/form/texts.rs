@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     FormErrors, WHOLE_FORM,
     mark::Mark,
-    names::{Values, as_row, base_name, prefixes},
+    names::{Values, as_row, base_name, prefixes, texts_of},
     record::Record,
 };
 use crate::language::translate;
@@ -43,6 +43,8 @@ pub(super) struct Texts {
     pub(super) assigned: BTreeSet<String>,
     /// The fields for which the last event had a choice that the page did not offer.
     pub(super) unlisted_choices: BTreeSet<String>,
+    /// The fields that the view had rendered when the form was submitted, under the new defaults.
+    pub(super) rendered: Option<BTreeSet<String>>,
     /// Whether the last event had another text in a hidden input than the page has now.
     pub(super) is_outdated: bool,
 }
@@ -67,6 +69,9 @@ pub(super) struct Edits {
     /// The hidden inputs whose values the view no longer had after a reconnect.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) lost_fields: BTreeSet<String>,
+    /// The fields that another edit had changed too when the page reconnected.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) contested: BTreeSet<String>,
     /// The values of others that conflicts have reported, by their paths. They may be secret.
     #[serde(skip)]
     pub(super) conflicts: BTreeMap<Vec<String>, Option<String>>,
@@ -165,11 +170,7 @@ impl Texts {
 
     /// Returns the texts of a field. `tags[1]` also finds the second text of `tags[]`.
     pub(super) fn get(&self, name: &str) -> &[String] {
-        let item = || {
-            let (list, index) = as_row(name)?;
-            self.values.get(list)?.get(index).map(std::slice::from_ref)
-        };
-        self.values.get(name).map(Vec::as_slice).or_else(item).unwrap_or_default()
+        texts_of(&self.values, name)
     }
 
     /// Returns the texts that the record has for a field.

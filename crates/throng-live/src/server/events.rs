@@ -54,11 +54,18 @@ impl Session {
             self.clear_flash(value);
             return Ok(());
         }
+        let offered = self.offer.event(&push.event);
+        let name = offered.unwrap_or(&push.event);
+        if !self.may_handle_event(name).await {
+            response.field("failed", &true);
+            if self.view.page().navigation.is_none() {
+                response.field("overloaded", &true);
+            }
+            return Ok(());
+        }
         if let Some(uploads) = push.uploads {
             self.view.page().uploads.selected(uploads);
         }
-        let offered = self.offer.event(&push.event);
-        let name = offered.unwrap_or(&push.event);
         // It would stand for an empty form, which has no record.
         if self.has_new_defaults && offered.is_some() && value.get() == "null" && event::has_placeholder(name)
         {

@@ -11,8 +11,10 @@ mod disconnect;
 mod events;
 mod join;
 mod load;
+mod numbers;
 mod overload;
 mod pushes;
+mod recheck;
 mod response;
 mod session;
 mod unjoined;
@@ -156,6 +158,7 @@ impl Handler<Render> for ViewServer {
             return Ok(());
         }
         session.is_render_due = false;
+        session.check_before_update().await;
         Box::pin(session.push_changes()).await
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use throng_runtime::{__private::warn_limited, Exit};
+use throng_runtime::__private::warn_limited;
 
 use super::Session;
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
 
 impl Session {
     /// Shows the message instead of the outcome that the event's handler has prepared.
-    pub(super) fn abandon_event(&mut self, event: &str, reason: &Exit) {
+    pub(super) fn abandon_event(&mut self, event: &str, reason: &dyn Display) {
         let page = self.view.page();
         page.new_flashes = Flashes::default();
         page.reply = None;

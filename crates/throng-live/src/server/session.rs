@@ -10,6 +10,8 @@ use throng_web::{__private::is_overload, CustomSocket};
 
 use super::{
     DisconnectWatch,
+    numbers::rounded_integer,
+    recheck::Checks,
     response::{Destination, Object},
     stop,
 };
@@ -38,6 +40,7 @@ pub(crate) struct Session {
     pub(super) offer: Offer,
     /// Whether the view takes only what it has offered.
     pub(super) has_new_defaults: bool,
+    pub(super) checks: Checks,
     sent: Sent,
     /// Whether a `Render` is under way.
     pub(super) is_render_due: bool,
@@ -64,6 +67,7 @@ impl Session {
             forms: view.page().rendered_forms(),
             offer: Offer::default(),
             has_new_defaults: has_new_defaults(&browser.shared.node),
+            checks: Checks::new(browser.shared.node.clock().instant()),
             view,
             browser,
             socket,
@@ -194,6 +198,11 @@ impl Session {
                 let advice = "give each row its own `key`, or rows may lose their focus and typed text";
                 warn_limited(self.view.view_name(), "a list of a live view has a repeated key", &advice);
             }
+            if let Some(stream) = outcome.emptied_stream {
+                let detail =
+                    format_args!("{stream:?} was not rendered for a while; use `hidden`, and not `if`");
+                warn_limited(self.view.view_name(), "a stream has lost its rows", &detail);
+            }
         }
         if let Some(mistake) = self.forms.mistake.take() {
             warn_limited(self.view.view_name(), "a form has a misspelled field", &mistake);
@@ -202,7 +211,13 @@ impl Session {
                 diff.field("mistake", &mistake);
             }
         }
+        let view_name = self.view.view_name();
         let page = self.view.page();
+        let mut payloads = page.events.iter().map(|(_, payload)| payload).chain(&page.reply);
+        if let Some(number) = payloads.find_map(|payload| rounded_integer(payload.get())) {
+            let detail = format_args!("an integer of {} digits; send it as a string", number.len());
+            warn_limited(view_name, "JavaScript rounds a number of an event or a reply", &detail);
+        }
         if let Some(title) = page.new_title.take() {
             diff.field("t", &title);
         }

@@ -29,8 +29,8 @@ const PENDING_CHANGES_MAX: usize = 100_000;
 /// assert!(log.to_string().contains(r#"<li id="line-7">Started</li>"#));
 /// ```
 ///
-/// Render a stream in one place. A row is rendered only when it is inserted or updated, and the rows are lost
-/// if their container leaves the page.
+/// Render a stream in one place. A row is rendered only when it is inserted or updated, so the rows are lost
+/// if their container leaves the page. That logs a warning.
 ///
 /// Changes wait for the next diff, and those of one row are merged. If more inserted rows wait than the
 /// [limit](Self::limit) allows, the latest of them replace the list.
@@ -40,7 +40,7 @@ const PENDING_CHANGES_MAX: usize = 100_000;
 /// A change panics if 100,000 other changes wait, as can happen if the template leaves the stream out. The
 /// client then mounts the view again.
 pub struct LiveStream<T> {
-    name: String,
+    name: Arc<str>,
     /// Shared with the render, so that its diff can drop the rows.
     pending: Arc<Mutex<Pending<T>>>,
 }
@@ -49,7 +49,7 @@ impl<T> LiveStream<T> {
     /// Creates an empty stream, which replaces the rows of an earlier stream with this name.
     /// The name has to be unique on its page: the element of a row has the id `name-key`.
     pub fn new(name: impl Into<String>) -> Self {
-        LiveStream { name: name.into(), pending: Arc::new(Mutex::new(Pending::new())) }
+        LiveStream { name: name.into().into(), pending: Arc::new(Mutex::new(Pending::new())) }
     }
 
     /// Limits the number of rows. An insert beyond the limit removes a row at the other end.
@@ -129,11 +129,13 @@ impl<'a, T: Send + 'static> PendingRows<'a, T> {
     pub fn new(stream: &'a LiveStream<T>, tree: &mut Tree) -> Self {
         let pending = stream.pending.try_lock().expect("a stream is rendered inside of its own rows");
         // The client puts the reference into a CSS selector, where the name would need escaping.
-        let instructions = pending.instructions(xxh3_64(stream.name.as_bytes()));
+        let reference = xxh3_64(stream.name.as_bytes());
+        let instructions = pending.instructions(reference);
+        let name_if_filled = pending.has_sent_rows().then(|| stream.name.clone());
         let version = pending.version;
         let shared = Arc::clone(&stream.pending);
         let forget = Box::new(move || shared.lock().forget(version));
-        tree.parts.push(Part::Stream(Arc::new(Changes { instructions, forget })));
+        tree.parts.push(Part::Stream(Arc::new(Changes { reference, name_if_filled, instructions, forget })));
         PendingRows(pending)
     }
 
@@ -145,6 +147,10 @@ impl<'a, T: Send + 'static> PendingRows<'a, T> {
 
 /// The changes of a stream in one render.
 pub(crate) struct Changes {
+    /// The hash of the stream's name.
+    pub(crate) reference: u64,
+    /// The stream's name, if the client should have rows from earlier diffs.
+    pub(crate) name_if_filled: Option<Arc<str>>,
     /// The JSON that tells the client where the rows go, or `None` if nothing has changed.
     pub(crate) instructions: Option<String>,
     forget: Box<dyn Fn() + Send + Sync>,

@@ -18,6 +18,16 @@ pub(super) struct Pending<T> {
     ranks: HashMap<String, i64>,
     updates: BTreeMap<String, Row<T>>,
     deletions: BTreeSet<String>,
+    /// What the client has got since the last reset.
+    history: History,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum History {
+    NoRows,
+    Rows,
+    /// The server does not know whether a row is left.
+    Deletions,
 }
 
 #[derive(Debug)]
@@ -44,6 +54,7 @@ impl<T> Pending<T> {
             ranks: HashMap::new(),
             updates: BTreeMap::new(),
             deletions: BTreeSet::new(),
+            history: History::NoRows,
         }
     }
 
@@ -81,6 +92,7 @@ impl<T> Pending<T> {
         self.updates.remove(&id);
         if !self.is_reset {
             self.deletions.insert(id);
+            self.history = History::Deletions;
         }
     }
 
@@ -91,9 +103,19 @@ impl<T> Pending<T> {
     /// Drops the changes that a diff has sent. If more were made since its render, all are sent again.
     pub(super) fn forget(&mut self, rendered_version: i64) {
         if self.version == rendered_version {
+            let history = match self.history {
+                History::NoRows if !self.inserts.is_empty() => History::Rows,
+                history => history,
+            };
             self.reset();
             self.is_reset = false;
+            self.history = history;
         }
+    }
+
+    /// Whether the client should have rows from earlier diffs.
+    pub(super) fn has_sent_rows(&self) -> bool {
+        self.history == History::Rows
     }
 
     /// The inserted rows alone exceed the limit, so they have pushed out the rows that the client has.

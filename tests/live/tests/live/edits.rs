@@ -337,3 +337,50 @@ async fn lv27_a_conflict_on_one_field_saves_nothing_and_the_next_save_decides() 
     let saved = read(&stored);
     assert_eq!(json!([saved["name"], saved["greeting"], saved["nickName"]]), json!(["Grace", "Hey", "H"]));
 }
+
+#[tokio::test(start_paused = true)]
+async fn lv27_after_a_reconnect_only_the_fields_that_the_user_has_changed_replace_those_of_a_newer_record() {
+    let mut rng = Rng::new("lv27");
+    for case in 0..100 {
+        let original = random_profile(&mut rng);
+        let stored = store(&original);
+        let mut page = if case % 2 == 0 { open::<true>(&stored).await } else { open::<false>(&stored).await };
+        page.fill("[name=name]", "Grace").await;
+        let mut expected = random_profile(&mut rng);
+        expected["name"] = original["name"].clone();
+        *stored.lock().unwrap() = serde_json::from_value(expected.clone()).unwrap();
+        page.reconnect().await;
+        page.submit("form").await;
+
+        expected["name"] = json!("Grace");
+        assert_eq!(page.texts(".field-error, .form-error").concat(), "", "case {case}, from {original}");
+        assert_eq!(read(&stored), read(&store(&expected)), "case {case}, from {original}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv27_a_field_that_both_have_changed_is_a_conflict_also_after_reconnects() {
+    let stored = ada();
+    let mut page = open::<true>(&stored).await;
+    page.fill("[name=name]", "Grace").await;
+    stored.lock().unwrap().name = "Hedy".into();
+    page.reconnect().await;
+    page.reconnect().await;
+    page.submit("form").await;
+    assert_eq!(page.texts(".field-error").concat(), "Someone else has changed this field.");
+    assert_eq!(read(&stored)["name"], "Hedy");
+    page.submit("form").await;
+    assert_eq!(read(&stored)["name"], "Grace");
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv27_after_a_conflict_the_next_save_also_restores_the_original_text() {
+    let stored = ada();
+    let mut page = open::<true>(&stored).await;
+    page.fill("[name=name]", "Grace").await;
+    stored.lock().unwrap().name = "Hedy".into();
+    page.submit("form").await;
+    page.fill("[name=name]", "Ada").await;
+    page.submit("form").await;
+    assert_eq!(read(&stored)["name"], "Ada");
+}
