@@ -10,6 +10,7 @@ use std::{
 
 use throng_observer::{Observer, cluster::ClusterObserver};
 use throng_runtime::{
+    __private::{has_new_defaults, warn_limited, warn_of_earlier_default},
     ChildSpec, GenServer, Node, Supervisor,
     telemetry::{Measurements, Poller},
 };
@@ -41,6 +42,8 @@ pub struct Dashboard {
     access: Arc<Access>,
     /// Serves the dashboard within an application's router.
     mounted: Endpoint,
+    /// Whether the mounted routes have no password, and the application has named no login.
+    is_unguarded: bool,
     shared: Arc<Shared>,
     /// Starts the sampling for the mounted dashboard once.
     sampler: Arc<Once>,
@@ -53,6 +56,7 @@ pub struct DashboardBuilder {
     endpoint: Option<Endpoint>,
     presences: Vec<Presence>,
     password: Option<String>,
+    is_behind_login: bool,
     may_act: bool,
     #[cfg(feature = "durable")]
     filter: Filter,
@@ -94,6 +98,7 @@ impl Dashboard {
             endpoint: None,
             presences: Vec::new(),
             password: None,
+            is_behind_login: false,
             may_act: false,
             #[cfg(feature = "durable")]
             filter: Filter::default(),
@@ -121,9 +126,10 @@ impl Dashboard {
 
     /// The dashboard's routes, to mount in an axum application behind its login.
     ///
-    /// Put your application's login in front of these routes: every client that reaches them sees everything,
-    /// and may use [actions](DashboardBuilder::allow_actions). The dashboard itself only checks its
-    /// [password](DashboardBuilder::password), if it has one.
+    /// Every client that is admitted sees everything, and may use [actions](DashboardBuilder::allow_actions).
+    /// Under the new defaults, the routes refuse all clients unless the dashboard has a
+    /// [password](DashboardBuilder::password), or is declared to be
+    /// [behind a login](DashboardBuilder::behind_login).
     ///
     /// ```
     /// # use throng_dashboard::Dashboard;
@@ -137,13 +143,16 @@ impl Dashboard {
     ///
     /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
     /// let node = Node::new("shop");
-    /// let dashboard = Dashboard::builder(&node).build()?;
+    /// let dashboard = Dashboard::builder(&node).behind_login().build()?;
     /// let admin = Router::new().nest_service("/admin/dashboard", dashboard.router()).layer(from_fn(admins_only));
     /// let shop: Router = Router::new().merge(admin); // and your other routes
     /// # Ok(()) }
     /// ```
     pub fn router(&self) -> Router {
         self.sampler.call_once(|| {
+            if self.is_unguarded {
+                warn_of_unguarded_routes(&self.shared.node);
+            }
             let samples = self.samples();
             self.shared.node.spawn(async move |ctx| {
                 ctx.set_label("dashboard");
@@ -211,6 +220,12 @@ impl DashboardBuilder {
         self
     }
 
+    /// Says that the application's login guards [`Dashboard::router`], which then needs no password.
+    pub fn behind_login(mut self) -> Self {
+        self.is_behind_login = true;
+        self
+    }
+
     /// Allows actions: buttons that kill a process, and that reset, disable and enable a breaker.
     ///
     /// The `terminate` of a killed process does not run, and its supervisor may restart it.
@@ -248,7 +263,12 @@ impl DashboardBuilder {
             Some(password) => Rule::Password(password.into()),
             None => Rule::Key(new_key()?),
         };
-        let mounted = if let Rule::Key(_) = rule { Rule::Login } else { rule.clone() };
+        let is_unguarded = matches!(rule, Rule::Key(_)) && !self.is_behind_login;
+        let mounted = match rule {
+            Rule::Key(_) if is_unguarded && has_new_defaults(&self.node) => Rule::Closed,
+            Rule::Key(_) => Rule::Login,
+            _ => rule.clone(),
+        };
         let shared = Arc::new(Shared {
             observer: Observer::new(&self.node),
             cluster: ClusterObserver::new(&self.node),
@@ -264,9 +284,20 @@ impl DashboardBuilder {
             endpoint: endpoint(&shared, &access)?,
             access,
             mounted: endpoint(&shared, &Arc::new(Access::new(mounted, tokens)))?,
+            is_unguarded,
             shared,
             sampler: Arc::new(Once::new()),
         })
+    }
+}
+
+fn warn_of_unguarded_routes(node: &Node) {
+    let advice = "set a password, or put your login in front of the routes and call `behind_login()`";
+    if has_new_defaults(node) {
+        warn_limited("dashboard", "the routes of `dashboard.router()` refuse all requests", &advice);
+    } else {
+        let detail = format_args!("it checks nothing, and the new defaults would refuse all; {advice}");
+        warn_of_earlier_default(node, "`dashboard.router()` without a password", &detail);
     }
 }
 

@@ -41,13 +41,13 @@ const FLOW: [(char, u32); 5] = [('M', 28), ('W', 19), ('V', 12), ('I', 8), ('B',
 const DATA: u32 = 18;
 
 /// How many rules durable processes and shards have, besides O26 to O33.
-const DURABLE: [(char, u32); 2] = [('U', 109), ('Z', 18)];
+const DURABLE: [(char, u32); 2] = [('U', 112), ('Z', 18)];
 
 /// How many rules jobs, schedules and workflows have.
 const JOBS: u32 = 37;
 
 /// How many rules live views have.
-const LIVE: u32 = 27;
+const LIVE: u32 = 29;
 
 /// How many rules accounts and mail have.
 const ACCOUNTS: u32 = 20;

@@ -55,6 +55,8 @@ pub(crate) enum Rule {
     Password(Arc<str>),
     /// None: the application's own login has admitted the request.
     Login,
+    /// The routes are mounted without a password or a declared login, so they admit no request.
+    Closed,
 }
 
 pub(crate) struct Access {
@@ -77,6 +79,7 @@ pub(crate) enum Refusal {
     WrongKey,
     NoPassword,
     WrongPassword,
+    NoLogin,
 }
 
 impl Access {
@@ -93,7 +96,7 @@ impl Access {
     pub(crate) fn url(&self, addr: SocketAddr) -> String {
         match &self.rule {
             Rule::Key(key) => format!("http://{addr}{KEY_PATH}/{key}"),
-            Rule::Password(_) | Rule::Login => format!("http://{addr}"),
+            Rule::Password(_) | Rule::Login | Rule::Closed => format!("http://{addr}"),
         }
     }
 
@@ -101,6 +104,7 @@ impl Access {
     fn check(&self, request: &HeaderMap, key: Option<&str>) -> Result<(), Refusal> {
         match &self.rule {
             Rule::Login => Ok(()),
+            Rule::Closed => Err(Refusal::NoLogin),
             Rule::Password(password) => match request.get(header::AUTHORIZATION) {
                 None => Err(Refusal::NoPassword),
                 Some(given) if request::has_password(given, password) => Ok(()),
@@ -144,7 +148,7 @@ impl Access {
                 let forget = [(header::SET_COOKIE, request::set_cookie(headers, None))];
                 secure_headers((StatusCode::FORBIDDEN, forget, page))
             }
-            Refusal::Forwarded | Refusal::ForeignHost | Refusal::NoKey => {
+            Refusal::Forwarded | Refusal::ForeignHost | Refusal::NoKey | Refusal::NoLogin => {
                 secure_headers((StatusCode::FORBIDDEN, page))
             }
         }
@@ -185,7 +189,7 @@ impl Access {
             Rule::Key(_) => CheckOrigin::Function(Arc::new(|origin| {
                 request::is_loopback(request::host_name(&origin.host))
             })),
-            Rule::Password(_) | Rule::Login => CheckOrigin::Any,
+            Rule::Password(_) | Rule::Login | Rule::Closed => CheckOrigin::Any,
         }
     }
 

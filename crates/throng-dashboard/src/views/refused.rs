@@ -37,6 +37,12 @@ pub(crate) fn refused(refusal: Refusal, is_printed: bool, root: &BasePath) -> Ht
                 p.calm { "To open the dashboard without a key, set a password: " (password()) }
             },
         ),
+        Refusal::NoLogin => (
+            "This dashboard has no password",
+            html! {
+                p { "Set a password: " (password()) ". Or put your application's login in front of its routes, and say so with " code { "behind_login()" } "." }
+            },
+        ),
         Refusal::NoPassword | Refusal::WrongPassword => (
             "This dashboard requires a password",
             html! {

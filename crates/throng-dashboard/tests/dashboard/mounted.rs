@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use throng_dashboard::{Dashboard, DashboardBuilder};
-use throng_runtime::Node;
+use throng_runtime::{Defaults, Node};
 use throng_web::axum::{
     self, Router,
     extract::Request,
@@ -112,4 +112,24 @@ async fn a_mounted_dashboard_takes_samples_and_checks_its_password() {
     assert_eq!(status(&get(addr, "/", &[("host", "localhost"), ADMIN]).await), "401");
     let password = ("authorization", "Basic YWRhOm9wZW4sIHNlc2FtZSE=");
     assert_eq!(status(&get(addr, "/", &[("host", "localhost"), ADMIN, password]).await), "200");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn under_the_new_defaults_mounted_routes_need_a_password_or_a_declared_login() {
+    type Change = fn(DashboardBuilder) -> DashboardBuilder;
+    let cases: [(Change, &str); 3] = [
+        (|builder| builder, "403"),
+        (|builder| builder.password("a long enough password"), "401"),
+        (DashboardBuilder::behind_login, "200"),
+    ];
+    for (change, expected) in cases {
+        let node = Node::new("shop").with_defaults(Defaults::V0_1_5);
+        let routes = change(Dashboard::builder(&node)).build().unwrap().router();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let addr = listener.local_addr().unwrap();
+        tokio::spawn(axum::serve(listener, routes).into_future());
+        for path in ["/overview", "/token"] {
+            assert_eq!(status(&get(addr, path, &[]).await), expected, "{path}");
+        }
+    }
 }

@@ -206,8 +206,22 @@ impl<M> Shared<M> {
         Ok(())
     }
 
+    /// A flow that names its output as an input changes that file on purpose.
+    fn warn_of_own_output(&self, listing: &Listing) {
+        let is_named = |output: &Path| {
+            self.files.paths.iter().any(|path| path.canonicalize().is_ok_and(|path| path == output))
+        };
+        let outputs = self.run.written_files.lock().clone();
+        if let Some(output) = outputs.iter().find(|output| listing.includes(output) && !is_named(output)) {
+            let detail = format_args!("each later run reads {output:?} as input; write it to another folder");
+            warn_limited(&self.run.name, "a pipeline writes a file among its inputs", &detail);
+        }
+    }
+
     fn list(&self) -> io::Result<()> {
-        let Listing { paths, bytes, .. } = Listing::of(&self.files.paths, self.files.may_be_none)?;
+        let listing = Listing::of(&self.files.paths, self.files.may_be_none)?;
+        self.warn_of_own_output(&listing);
+        let Listing { paths, bytes, .. } = listing;
         if let Some(progress) = &self.files.progress {
             progress.change(|counts| {
                 (counts.files, counts.bytes) = (counts.files + paths.len() as u64, counts.bytes + bytes)

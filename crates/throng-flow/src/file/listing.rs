@@ -47,6 +47,13 @@ impl Listing {
         Ok(listing)
     }
 
+    /// Whether a file was found, or will be found in one of the folders once it exists.
+    pub(super) fn includes(&self, file: &Path) -> bool {
+        let was_seen =
+            |path: &Path| fs::metadata(path).is_ok_and(|found| self.seen.contains(&identity(path, &found)));
+        was_seen(file) || (!file.file_name().is_some_and(is_hidden) && file.parent().is_some_and(was_seen))
+    }
+
     fn add_named(&mut self, path: &Path) -> io::Result<()> {
         let pattern = path.to_str().filter(|text| text.contains(['*', '?', '[']));
         match (fs::metadata(path), pattern) {

@@ -93,11 +93,9 @@ impl<T: Item + Serialize, O: SourceKind> Flow<T, O> {
                 "an infinite pipeline cannot write a file: it would never be complete",
             );
             if let Ok(Some(target)) = target_of(&path) {
-                graph.require(
-                    !graph.written_files.contains(&target),
-                    format_args!("two sinks write to the same file {path:?}"),
-                );
-                graph.written_files.push(target);
+                let is_taken = graph.run.written_files.lock().contains(&target);
+                graph.require(!is_taken, format_args!("two sinks write to the same file {path:?}"));
+                graph.run.written_files.lock().push(target);
             }
 
             let file = Arc::new(SinkFile { path: path.as_path().into(), partial: Mutex::new(None) });

@@ -63,8 +63,6 @@ pub(crate) struct Graph {
     pub(crate) rejected: Option<Downstream<ItemFailure>>,
     /// A source needs a permit to read files.
     pub(crate) reading_sources: Arc<Semaphore>,
-    #[cfg(feature = "json")]
-    pub(crate) written_files: Vec<std::path::PathBuf>,
     /// Sinks first.
     sections: Vec<Section>,
     hashers: u64,
@@ -100,8 +98,6 @@ impl Graph {
             sink_label: None,
             rejected: None,
             reading_sources: Arc::new(Semaphore::new(READING_SOURCES_MAX)),
-            #[cfg(feature = "json")]
-            written_files: Vec::new(),
             sections: Vec::new(),
             hashers: 0,
             invalid: None,

@@ -57,6 +57,8 @@ pub(crate) struct Run {
     pub(super) runner: OnceLock<Pid<Runner>>,
     on_drain: Mutex<Vec<Box<dyn FnOnce() + Send>>>,
     commits: Mutex<Vec<Commit>>,
+    /// The files that its sinks write, without links.
+    pub(crate) written_files: Mutex<Vec<std::path::PathBuf>>,
     is_stopped: AtomicBool,
     error: OnceLock<FlowError>,
     /// The failures that were skipped, and the number of their items.
@@ -96,6 +98,7 @@ impl Run {
             runner: OnceLock::new(),
             on_drain: Mutex::default(),
             commits: Mutex::default(),
+            written_files: Mutex::default(),
             is_stopped: AtomicBool::new(false),
             error: OnceLock::new(),
             skipped: Mutex::default(),

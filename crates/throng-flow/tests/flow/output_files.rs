@@ -166,3 +166,23 @@ async fn i7_a_link_to_an_open_file_is_appended_to() {
     Flow::from_iter([1]).write_csv(link).run(&Node::new("test")).await.unwrap();
     assert_eq!(folder.read("log"), "old\n1\n");
 }
+
+#[tokio::test(start_paused = true)]
+async fn i7_an_output_that_a_later_run_would_read_as_input_is_a_warning() {
+    let (log, _guard) = throng_test_support::Log::capture();
+    let (inputs, outputs, node) = (Folder::new(), Folder::new(), Node::new("test"));
+    let input = inputs.write("in.jsonl", "1\n");
+    let pattern = inputs.0.join("*.jsonl");
+    let cases = [
+        (&inputs.0, outputs.0.join("out.jsonl"), 0),
+        (&input, input.clone(), 0),
+        (&pattern, inputs.0.join("out.txt"), 0),
+        (&inputs.0, inputs.0.join("out.jsonl"), 1),
+        (&pattern, inputs.0.join("out.jsonl"), 2),
+    ];
+    for (source, output, warnings) in cases {
+        let flow = Flow::<u32>::json_lines(source).write_json_lines(&output);
+        flow.name(format!("copy {warnings}")).run(&node).await.unwrap();
+        assert_eq!(log.lines_with("among its inputs").len(), warnings, "{source:?} to {output:?}");
+    }
+}

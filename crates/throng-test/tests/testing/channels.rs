@@ -4,7 +4,7 @@ use std::{panic::AssertUnwindSafe, time::Duration};
 
 use futures_util::FutureExt;
 use serde_json::Value;
-use throng_runtime::Exit;
+use throng_runtime::{Defaults, Exit, Node};
 use throng_test::{TestNode, TestSocket, assert_broadcast, assert_push, json, refute_push};
 use throng_web::{Channel, CloseReason, Endpoint, JoinError, PubSub, Refusal, Reply, Socket, SocketRouter};
 
@@ -28,6 +28,9 @@ impl Channel for Room {
     type Event = RoomIn;
 
     async fn join(params: Value, socket: &mut Socket<'_, Self>) -> Result<Room, JoinError> {
+        if params["changes"] == true {
+            socket.broadcast("changed", json!({})).map_err(|_| JoinError::unauthorized())?;
+        }
         if params["secret"] == "wrong" {
             return Err(JoinError::unauthorized());
         }
@@ -102,6 +105,18 @@ async fn a_broadcast_reaches_all_clients_of_a_topic_and_a_push_one() {
     assert_push!(of_bob, "shout", { "n": 2 });
     refute_push!(of_bob, "whisper");
     refute_push!(elsewhere, "shout");
+}
+
+#[tokio::test(start_paused = true)]
+async fn c4_2_under_the_new_defaults_only_an_accepted_client_gets_the_broadcasts_during_its_join() {
+    let node = TestNode::new();
+    drop(Node::clone(&node).with_defaults(Defaults::V0_1_5));
+    let endpoint = endpoint(&node);
+    let ada = client(&endpoint, "ada").await;
+    ada.join("room:1", json!({ "changes": true, "secret": "wrong" })).await.unwrap_err();
+    let mut room = ada.join("room:1", json!({ "changes": true })).await.unwrap();
+    assert_push!(room, "changed");
+    refute_push!(room, "changed");
 }
 
 #[tokio::test]

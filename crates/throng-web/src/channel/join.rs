@@ -1,8 +1,8 @@
 //! Completes an accepted join: subscribes, replays missed messages, sends the reply (§4.2, §18.6).
 
 use parking_lot::Mutex;
-use throng_pubsub::Missed;
-use throng_runtime::{Address, Ctx, Halt};
+use throng_pubsub::{Missed, Subscription};
+use throng_runtime::{__private::has_new_defaults, Address, Ctx, Halt};
 
 use super::{
     Channel, Membership,
@@ -17,9 +17,30 @@ use crate::{
     telemetry,
 };
 
+/// A subscription to a channel's topic, whose broadcasts are held until the join is answered.
+pub(super) struct HeldSubscription {
+    subscription: Subscription,
+    missed: Option<Missed>,
+}
+
 impl<C: Channel> ChannelServer<C> {
+    /// Under the new defaults, subscribes before `Channel::join`, so that the client misses no change of what
+    /// that reads. A client that recovers gets those changes from the history.
+    pub(super) fn subscribe_before_join(
+        &self,
+        request: Request,
+        ctx: &Ctx<Self>,
+    ) -> Option<HeldSubscription> {
+        (has_new_defaults(ctx.node()) && request.since.is_none()).then(|| self.subscribe(request, ctx))
+    }
+
     /// Subscribes to the topic and answers the join. Broadcasts that come meanwhile follow the reply.
-    pub(super) async fn open(&mut self, request: Request, ctx: &mut Ctx<Self>) -> Result<(), Halt> {
+    pub(super) async fn open(
+        &mut self,
+        request: Request,
+        held: Option<HeldSubscription>,
+        ctx: &mut Ctx<Self>,
+    ) -> Result<(), Halt> {
         let socket = &mut self.socket;
         let response = socket.join_reply.take().map_or_else(Payload::empty, |response| *response);
         // Encoded before anything else, because a response that cannot be encoded crashes the join.
@@ -31,9 +52,10 @@ impl<C: Channel> ChannelServer<C> {
             if C::RECOVERS && request.since.is_some() { Some(outbox.lock_replay().await) } else { None };
         // A confirmation lasts ten seconds, so this waits only after a slower `Channel::join`.
         membership.confirm_topic().await;
-        outbox.hold(channel);
+        let HeldSubscription { subscription, missed } = held.unwrap_or_else(|| self.subscribe(request, ctx));
+        self.socket.subscription = Some(subscription);
         let mut frames = vec![reply];
-        if let Some(missed) = self.subscribe(request, ctx) {
+        if let Some(missed) = missed {
             let pages = Box::pin(self.replay(missed, ctx)).await?;
             frames = membership.with_pages(frames, &reference, &response, &pages)?;
         }
@@ -56,11 +78,11 @@ impl<C: Channel> ChannelServer<C> {
         Ok(())
     }
 
-    /// Subscribes the client to the topic. Returns the messages that it missed before, if the topic has a
-    /// history.
-    fn subscribe(&mut self, request: Request, ctx: &Ctx<Self>) -> Option<Missed> {
+    /// Subscribes the client to the topic, and finds the messages that it has missed if there is a history.
+    fn subscribe(&self, request: Request, ctx: &Ctx<Self>) -> HeldSubscription {
         let Request { since, client_recovers } = request;
         let membership = &self.socket.membership;
+        membership.outbox.hold(membership.channel);
         let pubsub = membership.connection.pubsub();
         let topic = membership.topic.clone();
         let deliver = fastlane::to_channel(ctx.me(), membership);
@@ -76,8 +98,7 @@ impl<C: Channel> ChannelServer<C> {
                 drop(me.cast(Gap { client_recovers }))
             });
         }
-        self.socket.subscription = Some(subscription);
-        missed
+        HeldSubscription { subscription, missed }
     }
 
     /// The pages of missed messages for the client. Intercepted events go through `handle_out`.

@@ -30,7 +30,7 @@ pub(crate) struct Membership {
     /// The `join_ref` of the join, or else its `ref`. Replies and pushes carry it (§2.8).
     pub(crate) join_ref: Ref,
     join: JoinKind,
-    /// Whether `phx_close` is sent, after which the client gets no broadcasts.
+    /// Whether `phx_close` is sent or the process has ended, after which the client gets no broadcasts.
     is_closed: AtomicBool,
     has_ended: AtomicBool,
     /// Set if the endpoint has observers.
@@ -169,7 +169,7 @@ impl Membership {
         self.outbox.send_and_signal(frames, ChannelSignal::Closing(self.channel));
     }
 
-    /// Whether `phx_close` is sent.
+    /// Whether `phx_close` is sent, or the process has ended.
     pub(crate) fn is_closed(&self) -> bool {
         self.is_closed.load(Ordering::Acquire)
     }
@@ -205,6 +205,8 @@ impl OnExit for Membership {
         if self.has_ended.swap(true, Ordering::AcqRel) {
             return;
         }
+        // A broadcast that is on its way must not reach a client whose join was refused.
+        self.is_closed.store(true, Ordering::Release);
         self.connection.channels().closed();
         self.outbox.signal(ChannelSignal::Down(self.channel));
         self.watch().inspect(|watch| watch.ended(reason));

@@ -98,7 +98,8 @@ pub trait Channel: Sized + Send + 'static {
 
     /// Decides whether the client may join, and creates the channel's state.
     ///
-    /// Broadcasts reach the client, and pushes are possible, once this has returned.
+    /// Pushes are possible once this has returned. Under the new defaults, an accepted client gets the
+    /// broadcasts from the start of this call, and otherwise from its end.
     /// [`Socket::reply_to_join`] sets the payload of the reply.
     ///
     /// # Errors

@@ -146,6 +146,7 @@ impl<C: Channel> Handler<Join> for ChannelServer<C> {
         };
         // Before `join`, so that no wait lies between what it reads and the subscription.
         self.socket.membership.confirm_topic().await;
+        let held = self.subscribe_before_join(request, ctx);
         let joined = C::join(read, &mut Socket { state: &mut self.socket, ctx }).await;
         match joined {
             Ok(channel) => self.channel = Some(channel),
@@ -156,7 +157,7 @@ impl<C: Channel> Handler<Join> for ChannelServer<C> {
             }
             Err(JoinError::Crashed(reason)) => return Err(Halt::Stop(reason)),
         }
-        self.open(request, ctx).await.map_err(|halt| self.rejoin_if_overloaded(halt))?;
+        self.open(request, held, ctx).await.map_err(|halt| self.rejoin_if_overloaded(halt))?;
         let Some(channel) = &mut self.channel else { return Ok(()) };
         let result = channel.joined(&mut Socket { state: &mut self.socket, ctx }).await;
         self.close_if_stopped(result.map_err(Halt::Stop)).map_err(|halt| self.rejoin_if_overloaded(halt))

@@ -26,6 +26,7 @@
 //! Asking a closed breaker costs one atomic read; the outcome of a call takes a lock only if it counts.
 
 mod error;
+mod hangs;
 mod list;
 mod state_machine;
 mod trip_policy;
@@ -76,6 +77,8 @@ struct SharedBreaker {
     gate: AtomicU32,
     circuit: Mutex<Circuit>,
     refused: AtomicU64,
+    /// The number of calls that were dropped unfinished since a call last finished, without a timeout.
+    abandoned: AtomicU32,
     slow: Option<Duration>,
     timeout: Option<Duration>,
 }
@@ -119,7 +122,7 @@ impl BreakerBuilder {
     }
 
     /// Sets the timeout of [`Breaker::run`], which counts as a failure. Without one, calls that hang are not
-    /// counted.
+    /// counted, and only cause a warning.
     pub fn timeout(mut self, time: Duration) -> Self {
         self.timeout = Some(time);
         self
@@ -143,8 +146,15 @@ impl BreakerBuilder {
         let circuit = Circuit::new(rules, Rng::new());
         let gate = AtomicU32::new(circuit.gate().word());
         let circuit = Mutex::new(circuit);
-        let shared =
-            Arc::new(SharedBreaker { name, gate, circuit, refused: AtomicU64::new(0), slow, timeout });
+        let shared = Arc::new(SharedBreaker {
+            name,
+            gate,
+            circuit,
+            refused: AtomicU64::new(0),
+            abandoned: AtomicU32::new(0),
+            slow,
+            timeout,
+        });
         list::BREAKERS.register(&shared);
         Ok(Breaker { shared })
     }
@@ -212,7 +222,7 @@ impl Breaker {
         let mut work = pin!(work);
         let work = poll_fn(|cx| permit.during(|| work.as_mut().poll(cx)));
         let result = match self.shared.timeout {
-            None => work.await,
+            None => self.shared.watch_for_hangs(work).await,
             Some(limit) => match timer::timeout(limit, work).await {
                 Some(result) => result,
                 None => {
