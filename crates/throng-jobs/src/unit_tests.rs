@@ -24,6 +24,7 @@ mod state;
 mod workflow {
     mod inbound;
     mod journal;
+    mod linger;
     mod step_changes;
     mod turns;
 }

@@ -123,8 +123,8 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
         self.change(|reader| reader.selection.is_reversed ^= true)
     }
 
-    /// Sets the rows of a page: 1 to 1,000. Default: 100. Under the new defaults, a query without a limit or a
-    /// cursor logs a warning if it has more rows.
+    /// Sets the rows of a page: 1 to 1,000. Default: 100. Under the new defaults, a query without a limit or
+    /// a cursor logs a warning if it has more rows.
     pub fn limit(self, rows: usize) -> Self {
         self.change(|reader| {
             reader.selection.limit = rows;

@@ -1,7 +1,7 @@
 //! Finds the due timer that a process has to handle before its next call or cast (U110).
 //!
-//! The deliverer finds a timer only at its next scan, which can be long after a restart. A call would overtake
-//! the timer meanwhile, as a bid would the end of its auction.
+//! The deliverer finds a timer only at its next scan, which can be long after a restart. A call would
+//! overtake the timer meanwhile, as a bid would the end of its auction.
 
 use std::future::poll_fn;
 

@@ -1,4 +1,4 @@
-//! Moves the texts of a page onto a newer version of its record, as after a reconnect (pure, LV27). Version 1.
+//! Moves a page's texts onto a newer version of its record, as after a reconnect (pure, LV27). Version 1.
 //!
 //! The new view knows only the newer version. Without more, each difference would count as the user's edit,
 //! and undo what another user has saved. So the page has a keyed hash of each field of its version, its
@@ -92,6 +92,10 @@ impl Base {
         }
     }
 
+    fn has_conflict(&self, name: &str) -> bool {
+        self.fields.get(&self.key.hash(name)) == Some(&0)
+    }
+
     /// Whether a field is in a row that may be another row now, because it has changed and has no id.
     fn is_in_other_row(&self, name: &str, current: &Values) -> bool {
         prefixes(name).filter(|row| as_row(row).is_some()).any(|row| {
@@ -128,7 +132,9 @@ pub(super) fn rebase(
         let stored = texts_of(current, name);
         let original = rendered.get(name).map_or(&texts[..], |text| std::slice::from_ref(*text));
         let is_blank_secret = controls.secrets.contains(name) && texts.concat().is_empty();
-        if base.has(name, original) || unused.contains(name) || is_blank_secret {
+        // After a reconnect, a page counts all its fields as unused again.
+        let is_unused = unused.contains(name) && !base.has_conflict(name);
+        if base.has(name, original) || is_unused || is_blank_secret {
             return base.has(name, stored);
         }
         if !controls.is_recovery() || !shown.is_from_record(name) {

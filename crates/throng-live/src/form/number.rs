@@ -35,7 +35,8 @@ fn is_group_elsewhere(decimals: &str) -> bool {
     decimals.len() == 3 && decimals.ends_with('0') && !language().starts_with("en")
 }
 
-/// Replaces a decimal comma, unless a mark may separate thousands. `is_group` judges the digits after a point.
+/// Replaces a decimal comma, unless a mark may separate thousands. `is_group` judges the digits after a
+/// point.
 fn with_point(text: &str, is_group: fn(&str) -> bool) -> Option<String> {
     let text = normalize(text);
     // "1,500" is 1500 in some countries and 1.5 in others.

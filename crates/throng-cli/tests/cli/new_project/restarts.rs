@@ -22,7 +22,7 @@ use throng_test_support::{HANG, eventually_blocking, http::Request, program::Pro
 use tokio::{
     net::TcpSocket,
     runtime::Runtime,
-    sync::oneshot,
+    sync::{Semaphore, oneshot},
     task::JoinSet,
     time::{Instant, interval},
 };
@@ -35,6 +35,7 @@ use crate::new_project::{
 };
 
 const REQUESTS_MAX: usize = 120_000;
+const BACKLOG: u32 = 4_096;
 
 /// Starts the program with the socket as its descriptor 3.
 fn activate(binary: &Path, socket: &TcpListener, notify: &str, folder: &Folder) -> Program {
@@ -70,9 +71,14 @@ async fn load(
     mut stop: oneshot::Receiver<()>,
 ) -> Vec<io::Result<Duration>> {
     let (mut requests, mut ticks) = (JoinSet::new(), interval(Duration::from_millis(1)));
+    // On a busy machine, further connections would overflow the socket's backlog, and the kernel resets
+    // those.
+    let connections = Arc::new(Semaphore::new(BACKLOG as usize / 2));
     while requests.len() < REQUESTS_MAX && stop.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
         let (due, answered): (Instant, _) = (ticks.tick().await, answered.clone());
+        let connections = connections.clone();
         requests.spawn(async move {
+            let _connection = connections.acquire().await.unwrap();
             let result = request(address, path).await;
             answered.fetch_add(1, Ordering::Relaxed);
             result.map(|()| due.elapsed())
@@ -100,7 +106,7 @@ fn restarts_under_load(binary: &Path, path: &'static str) {
     let socket = runtime.block_on(async {
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
-        socket.listen(4096).unwrap().into_std().unwrap()
+        socket.listen(BACKLOG).unwrap().into_std().unwrap()
     });
     socket.set_nonblocking(false).unwrap();
     let notify = folder.0.join("notify");
