@@ -33,7 +33,7 @@ pub(crate) fn decode_item(stored: &[u8]) -> Result<&[u8], String> {
 }
 
 impl Generation {
-    const BYTES: usize = 16;
+    pub(crate) const BYTES: usize = 16;
 
     pub(crate) fn prefix(self, name: &str, key: &str) -> Vec<u8> {
         [&process_prefix(name, key)[..], &self.0.0.to_be_bytes(), &self.0.1.to_be_bytes()].concat()

@@ -1,25 +1,29 @@
 //! The states or the items that a mirror follows, read without their processes (U82).
 
-use std::{collections::BTreeSet, fmt, ops::Bound, sync::Arc};
+use std::{collections::BTreeSet, fmt, ops::Bound, path::Path, sync::Arc, time::Duration};
 
+use futures_util::{FutureExt, future::BoxFuture};
 use serde::de::DeserializeOwned;
 use throng_codec::key;
 
 use crate::{
+    backup::{BackupError, read_backup},
+    calls::{DurableVia, send_call},
     format::{
-        self, Blob, Cleanup, ITEMS, ItemKey, LISTS, PROCESSES, Record, StoredState, decode_item, name_prefix,
-        process_key, split_name,
+        self, Blob, Cleanup, Generation, ITEMS, ItemKey, LISTS, PROCESSES, Record, StoredState, decode_item,
+        name_prefix, process_key, process_prefix, split_name,
     },
     host::Durable,
     indexes::list::StoredList,
+    process::Namespace,
     server::{Collection, Persist, Storable, decode_pair, decode_state},
     store::{Entry, JournalKey, JournalSpace, KeyRange, Scan, Space, Store, StoreError, last_if_full},
 };
 
 const PAGE_ENTRIES: usize = 1_000;
+const HOLD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The states of a `Durable`, or the items of one of its collections.
-#[derive(Debug)]
 pub struct Followed {
     /// The store of the `Durable`.
     pub store: Store,
@@ -28,6 +32,7 @@ pub struct Followed {
     /// Its `Persist::VERSION`.
     pub version: u32,
     collection: Option<&'static str>,
+    namespace: Arc<Namespace>,
 }
 
 /// All followed values within a range of stored keys.
@@ -56,6 +61,7 @@ impl Followed {
             name: namespace.name.clone(),
             version: S::VERSION,
             collection: None,
+            namespace: namespace.clone(),
         }
     }
 
@@ -67,6 +73,53 @@ impl Followed {
     /// Whether both are in one store.
     pub fn has_store_of(&self, other: &Followed) -> bool {
         self.store.is_same(&other.store)
+    }
+
+    /// Whether it follows items, and not states.
+    pub fn has_items(&self) -> bool {
+        self.collection.is_some()
+    }
+
+    /// The key of the process to which a key of the journal belongs, as JSON.
+    pub fn owner_of((_, key): &JournalKey) -> &str {
+        owner(key)
+    }
+
+    /// Asks a process to take no message for a moment (U115). The future ends with the pause, or at once if
+    /// the process refuses.
+    pub fn hold(&self, owner: &Arc<str>, pause: Duration) -> BoxFuture<'static, ()> {
+        let via = DurableVia::<()>::new(self.namespace.clone(), Ok(owner.to_string()));
+        let milliseconds = u8::try_from(pause.as_millis()).unwrap_or(u8::MAX);
+        let payload = self.namespace.server.hold_payload(Blob::from(vec![milliseconds]));
+        send_call::<_, ()>(&via, Ok((owner, payload, None)), HOLD_TIMEOUT).map(drop).boxed()
+    }
+
+    /// Passes each followed value of a backup file to a function, with the index of its source. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be read.
+    pub fn read_backup(
+        sources: &[&Followed],
+        path: &Path,
+        mut visit: impl FnMut(usize, FollowedValue),
+    ) -> Result<(), BackupError> {
+        let read = read_backup(path, drop, |page| {
+            let Some(space) = JournalSpace::named(page.space.name()) else { return };
+            for change in page.changes {
+                let Some(value) = change.value else { continue };
+                let key = (space, change.key);
+                for (index, source) in sources.iter().enumerate() {
+                    if page.space == *source.space()
+                        && source.depends_on(&key)
+                        && let Some(value) = source.decode(key.1.clone(), &value)
+                    {
+                        visit(index, value);
+                    }
+                }
+            }
+        });
+        read.map(drop)
     }
 
     /// Whether a write of this key can change a followed value.
@@ -86,7 +139,8 @@ impl Followed {
         *space == JournalSpace::Cleanup && self.is_task(key, Cleanup::Erasure)
     }
 
-    /// Reads the values that [depend on](Self::depends_on) a key, unless its write has had no effect.
+    /// Reads the values that [depend on](Self::depends_on) a key, unless its write has had no effect. For a
+    /// hidden item, the range is its whole generation.
     ///
     /// # Errors
     ///
@@ -100,9 +154,11 @@ impl Followed {
             let is_hidden = self.is_hidden(&key).await?;
             return Ok(is_hidden.then(|| FollowedRange { keys: KeyRange::prefix(key), values: Vec::new() }));
         }
-        let mut entry = self.store.get(self.space(), &key).await?;
-        if space == JournalSpace::Items && entry.is_some() && self.is_hidden(&key).await? {
-            entry = None;
+        let entry = self.store.get(self.space(), &key).await?;
+        if space == JournalSpace::Items && self.is_hidden(&key).await? {
+            let length = process_prefix(&self.name, owner(&key)).len() + Generation::BYTES;
+            let keys = KeyRange::prefix(key.get(..length).unwrap_or(&key).to_vec());
+            return Ok(Some(FollowedRange { keys, values: Vec::new() }));
         }
         let keys = KeyRange { start: Bound::Included(key.clone()), end: Bound::Included(key) };
         Ok(Some(FollowedRange { keys, values: Vec::from_iter(entry.and_then(|entry| self.value_of(entry))) }))
@@ -163,11 +219,15 @@ impl Followed {
     }
 
     fn value_of(&self, Entry { key, value, .. }: Entry) -> Option<FollowedValue> {
+        self.decode(key, &value)
+    }
+
+    fn decode(&self, key: Vec<u8>, value: &[u8]) -> Option<FollowedValue> {
         let stored = match self.collection {
             Some(_) => {
-                decode_item(&value).map(|item| StoredState { version: 0, bytes: Blob::from(item.to_vec()) })
+                decode_item(value).map(|item| StoredState { version: 0, bytes: Blob::from(item.to_vec()) })
             }
-            None => format::decode::<Record>(&value)
+            None => format::decode::<Record>(value)
                 .map(|record| record.state)
                 .map_err(|error| error.to_string())
                 .transpose()?,
@@ -195,6 +255,34 @@ impl fmt::Display for Followed {
             Some(collection) => write!(f, "{}/{collection}", self.name),
             None => f.write_str(&self.name),
         }
+    }
+}
+
+impl fmt::Debug for Followed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Followed({self})")
+    }
+}
+
+impl FollowedRange {
+    /// The first key of the range, and the first key after it.
+    ///
+    /// # Panics
+    ///
+    /// If it has no end.
+    pub fn half_open(&self) -> (Vec<u8>, Vec<u8>) {
+        let successor = |key: &[u8]| [key, &[0]].concat();
+        let start = match &self.keys.start {
+            Bound::Included(key) => key.clone(),
+            Bound::Excluded(key) => successor(key),
+            Bound::Unbounded => Vec::new(),
+        };
+        let end = match &self.keys.end {
+            Bound::Included(key) => successor(key),
+            Bound::Excluded(key) => key.clone(),
+            Bound::Unbounded => panic!("a followed range ends within its `Durable`"),
+        };
+        (start, end)
     }
 }
 

@@ -47,8 +47,8 @@ pub(crate) use self::{
     namespace::{FromJson, Namespace, ServerType, Started},
     queue::{Departure, KeyQueue, Next, Refusal},
     request::{
-        Call, CallOutcome, Caller, Delivered, Delivery, DeliveryResult, Idempotency, MIGRATE_NAME, Origin,
-        Payload, Request, SYNC_NAME, SendTicket, cause_of,
+        Call, CallOutcome, Caller, Delivered, Delivery, DeliveryResult, HOLD_NAME, Idempotency, MIGRATE_NAME,
+        Origin, Payload, Request, SYNC_NAME, SendTicket, cause_of,
     },
     session::{ChangedState, expiry},
     sharded::ShardOutages,

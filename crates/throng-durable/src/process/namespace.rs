@@ -23,7 +23,7 @@ use super::{
     hooks::{Extension, KeyStorage, OtherHosts},
     memory::MemoryBudget,
     notices::Notices,
-    request::{Delivered, ERASE_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket, UNDO_NAME},
+    request::{Delivered, ERASE_NAME, HOLD_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket, UNDO_NAME},
     statistics::Statistics,
     trace::Tracer,
 };
@@ -118,6 +118,7 @@ impl ServerType {
         match name {
             SYNC_NAME => return Some(self.sync_payload()),
             MIGRATE_NAME => return Some(self.migrate_payload()),
+            HOLD_NAME => return Some(self.hold_payload(body)),
             UNDO_NAME => return Some(self.undo_payload(body)),
             ERASE_NAME => return Some(self.erase_payload(body)),
             _ => {}
@@ -132,6 +133,10 @@ impl ServerType {
 
     pub(crate) fn undo_payload(&self, body: Blob) -> Payload {
         Payload { name: UNDO_NAME, body, ..self.migrate_payload() }
+    }
+
+    pub(crate) fn hold_payload(&self, body: Blob) -> Payload {
+        Payload { name: HOLD_NAME, body, ..self.sync_payload() }
     }
 
     pub(crate) fn migrate_payload(&self) -> Payload {

@@ -18,6 +18,8 @@ use crate::{
 pub(crate) const SYNC_NAME: &str = "";
 /// The name of the call that saves an older state (U49). Its reply is the `VERSION` of the host.
 pub(crate) const MIGRATE_NAME: &str = "throng.migrate";
+/// The name of the call that pauses a process for a mirror (U115). Its body is one byte of milliseconds.
+pub(crate) const HOLD_NAME: &str = "throng.hold";
 /// The name of the call that erases a key (U45). The keeper answers it.
 pub(super) const ERASE_NAME: &str = "throng.erase";
 /// The name of the call with a commit of an undo (U79). The keeper answers it.

@@ -1,7 +1,7 @@
 //! Handles a ticket in the process: takes the next request of the key, and runs its handler unless it is a
 //! repeat.
 
-use std::{borrow::Cow, pin::Pin, sync::Arc};
+use std::{borrow::Cow, pin::Pin, sync::Arc, time::Duration};
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::stored;
@@ -9,7 +9,7 @@ use throng_runtime::{
     __private::{catch, current_process, handle_forwarded, run_as_message, warn_limited},
     CallError, Ctx, Exit, GenServer, Handler, ProcessId, Target,
 };
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::{
     err_reply::{is_err, undoable},
@@ -20,8 +20,8 @@ use super::{
 use crate::{
     format::{self, Blob, KeyedReply, MessageRecord, REPLIES, Timer, reply_key},
     process::{
-        Call, CallTrace, Delivery, DurableError, GateState, Idempotency, MIGRATE_NAME, Next, OutputGate,
-        Request, SYNC_NAME, Step,
+        Call, CallTrace, Delivery, DurableError, GateState, HOLD_NAME, Idempotency, MIGRATE_NAME, Next,
+        OutputGate, Request, SYNC_NAME, Step,
     },
     spans,
     store::{Bottleneck, Store, StoreError, Transaction},
@@ -222,7 +222,11 @@ async fn take_call(gate: &OutputGate, call: Box<Call>, now: Instant) -> Result<O
         drop(replaced);
         return Ok(None);
     }
-    if payload.name == SYNC_NAME {
+    if payload.name == HOLD_NAME {
+        let milliseconds = payload.body.first().copied().unwrap_or(0);
+        Box::pin(sleep(Duration::from_millis(milliseconds.into()))).await;
+    }
+    if payload.name == SYNC_NAME || payload.name == HOLD_NAME {
         take_reply(gate, number, encode_checked("the reply", &()));
         return Ok(None);
     }

@@ -59,6 +59,8 @@ struct RecentKeys {
     origin: u64,
     first_index: u64,
     keys: VecDeque<JournalKey>,
+    /// The keys of the batch that is being committed.
+    announced: Vec<JournalKey>,
     bytes: usize,
 }
 
@@ -96,9 +98,18 @@ impl JournalPage {
 }
 
 impl MemoryJournal {
+    /// Adds the keys of a batch to each last page, until it is pushed. A back end whose values can be read
+    /// before that calls it first, so that a reader of a value can find the other keys of its commit.
+    pub fn announce(&self, batch: &[Transaction]) {
+        if let Some(recent) = &mut *self.0.lock() {
+            recent.announced = journal_keys(batch).collect();
+        }
+    }
+
     /// Adds a batch before it is acknowledged. A reader of its keys has to see its values.
     pub fn push(&self, batch: &[Transaction]) {
         let Some(recent) = &mut *self.0.lock() else { return };
+        recent.announced.clear();
         for key in journal_keys(batch) {
             recent.bytes += memory_of(&key);
             recent.keys.push_back(key);
@@ -135,6 +146,9 @@ impl MemoryJournal {
             bytes += memory_of(key);
             keys.push(key.clone());
             position.index += 1;
+        }
+        if position.index == end {
+            keys.extend_from_slice(&recent.announced);
         }
         JournalPage { keys: Some(keys), has_more: position.index < end, position }
     }

@@ -13,6 +13,9 @@ const EXPORTS_MAX: usize = 16;
 /// An export keeps the replica from reusing pages, so that of a node that has failed has to end.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Mirrors read each second, and save their positions every five.
+const JOURNAL_WINDOW: Duration = Duration::from_secs(10);
+
 type Export = Box<dyn Snapshot>;
 
 #[derive(Default)]
@@ -21,9 +24,24 @@ pub(super) struct Exports {
     open: Mutex<BTreeMap<u64, (Export, Instant)>>,
     /// The next increment of a continuous backup needs the entries after this index.
     pub(super) backed_up: Mutex<Option<u64>>,
+    /// The lowest index after which a mirror has read since this time.
+    journal_read: Mutex<Option<(u64, Instant)>>,
 }
 
 impl Exports {
+    pub(super) fn note_journal_read(&self, index: u64) {
+        let mut read = self.journal_read.lock();
+        if read.is_none_or(|(lowest, since)| index < lowest || since.elapsed() > JOURNAL_WINDOW) {
+            *read = Some((index, Instant::now()));
+        }
+    }
+
+    /// Backups or mirrors still need the entries after this index.
+    pub(super) fn needed_after(&self) -> Option<u64> {
+        let read = self.journal_read.lock().filter(|(_, since)| since.elapsed() < IDLE_TIMEOUT);
+        self.backed_up.lock().into_iter().chain(read.map(|(index, _)| index)).min()
+    }
+
     pub(super) fn begin(&self, id: u64, export: Export) -> Result<u64, String> {
         let mut exports = self.open.lock();
         if exports.len() >= EXPORTS_MAX {

@@ -151,7 +151,15 @@ impl Voter {
             Operation::BeginExportSince(since) => self.begin_export_since(since, knows_shards).await,
             Operation::ReadJournal(since) => {
                 self.confirm_leadership().await?;
-                read_journal(&self.replica, &self.files.log, since).await.map_err(text)
+                let reply = read_journal(&self.replica, &self.files.log, since).await.map_err(text)?;
+                match (&reply, since) {
+                    (Reply::Journal { keys: Some(_), .. }, Some(since)) => {
+                        self.exports.note_journal_read(since.index)
+                    }
+                    (Reply::Journal { position, .. }, _) => self.exports.note_journal_read(position.index),
+                    _ => {}
+                }
+                Ok(reply)
             }
             Operation::NextPage { export } => self.exports.next_page(export).await,
             Operation::EndExport { export } => Ok(self.exports.end(export)),

@@ -143,7 +143,7 @@ impl Voter {
             None => log.excess(limit),
         };
         let last = unneeded.max(log.excess(limit.saturating_mul(CATCH_UP_FACTOR).max(self.replica.bytes())));
-        let Some(backed_up) = *self.exports.backed_up.lock() else { return last };
-        last.min(Some(backed_up).max(log.excess(self.log_limit())))
+        let Some(needed_after) = self.exports.needed_after() else { return last };
+        last.min(Some(needed_after).max(log.excess(self.log_limit())))
     }
 }

@@ -142,6 +142,7 @@ impl Service {
         }
         let is_buffering = self.connection().is_some_and(|connection| connection.is_buffering());
         assert!(!is_buffering || writer.log.is_some(), "only a log makes the changes in a buffer durable");
+        self.journal.announce(batch);
         let outcomes = match writer.log {
             Some(_) => self.commit_to_log(&mut writer, batch),
             None => self.commit_to_tree(&mut writer, batch),
