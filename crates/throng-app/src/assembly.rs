@@ -322,6 +322,19 @@ impl Assembly {
     pub fn part<P: Part>(&self) -> Option<P> {
         self.values.get()
     }
+
+    /// Checks each `query!` of the program against the mirror, if the application has one.
+    ///
+    /// # Errors
+    ///
+    /// A query does not fit.
+    pub fn check_queries(&self) -> Result<(), AppError> {
+        #[cfg(feature = "mirror")]
+        if let Some(mirror) = self.part::<throng_mirror::Mirror>() {
+            mirror.check_queries()?;
+        }
+        Ok(())
+    }
 }
 
 impl fmt::Debug for Assembly {

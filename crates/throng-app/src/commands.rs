@@ -58,7 +58,7 @@ async fn dispatch(
         [] => serve::run(plan, socket).await?,
         ["help"] | [.., "--help" | "-h"] => println!("{}", usage(&plan)),
         ["check-config"] => {
-            plan.assemble_for_check()?;
+            plan.assemble_for_check()?.check_queries()?;
             println!("The settings are valid.");
         }
         ["check-data"] => return Err(format!("`check-data` needs a file\n\n{}", usage(&plan)).into()),
@@ -107,7 +107,7 @@ fn version(plan: &Plan) -> String {
 fn check_data(plan: Plan, file: &str) -> Result<(), AppError> {
     let (is_strict, ignored) = (plan.defaults >= Defaults::V0_1_5, plan.ignored.clone());
     let assembly = assemble_without_secrets(plan, "check-data")?;
-    let report = with_job_check(assembly.schema).check_backup_with_progress(file, |read| {
+    let report = with_job_check(assembly.schema.clone()).check_backup_with_progress(file, |read| {
         if io::stderr().is_terminal() {
             eprint!("{} MiB\r", read.bytes >> 20);
         }
@@ -118,6 +118,8 @@ fn check_data(plan: Plan, file: &str) -> Result<(), AppError> {
     if !report.problems.is_empty() || (!report.is_ok() && report.undeclared.is_empty()) {
         return Err(format!("this program cannot read some of the data{advice}").into());
     }
+    #[cfg(feature = "mirror")]
+    crate::mirror::check_data(&assembly, file, is_strict)?;
     if !advice.is_empty() {
         let problem = format!("this program would never reach some of the data{advice}");
         if is_strict || !report.is_ok() {

@@ -11,6 +11,7 @@ use throng_runtime::{__private::is_command, Node, Supervisor};
 
 use crate::{
     App,
+    assembly::Assembly,
     part::{AppError, Part, Parts},
 };
 
@@ -64,6 +65,20 @@ impl Part for Mirror {
         parts.supervise(Supervisor::one_for_one("mirror").child(&mirror));
         Ok(mirror)
     }
+}
+
+/// Under earlier defaults, queries fail only if most values of a source have no rows.
+pub(crate) fn check_data(assembly: &Assembly, file: &str, is_strict: bool) -> Result<(), AppError> {
+    let Some(mirror) = assembly.part::<Mirror>() else { return Ok(()) };
+    let gaps = mirror.gaps_in_backup(file.as_ref()).map_err(|error| error.to_string())?;
+    let lines = String::from_iter(gaps.iter().map(|gap| format!("\n  {gap}")));
+    if gaps.iter().any(|gap| is_strict || gap.is_broken()) {
+        return Err(format!("queries of the mirror would fail{lines}").into());
+    }
+    if !gaps.is_empty() {
+        eprintln!("Warning: the mirror would lack rows{lines}");
+    }
+    Ok(())
 }
 
 /// Answers the commands that wait for this node's mirror, until it is dropped (J35).

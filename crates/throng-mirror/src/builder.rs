@@ -5,12 +5,13 @@ use std::{fmt, path::Path, sync::Arc};
 use serde::de::DeserializeOwned;
 use throng_durable::{
     __private::Followed,
-    Durable, Persist, Store,
+    Durable, Persist,
     queries::{Collection, Storable},
 };
 
 use crate::{
     Mirror,
+    definition::{Definition, Functions},
     rows::{Rows, Source},
     schema::Schema,
 };
@@ -27,28 +28,26 @@ pub struct MirrorBuilder {
     schema: String,
     version: u32,
     sources: Vec<Source>,
+    functions: Functions,
 }
 
-/// Why a [`MirrorBuilder`] gives no mirror.
+/// Why a [`MirrorBuilder`] gives no mirror, or why queries do not fit one.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid mirror {mirror:?}: {cause}")]
 pub struct MirrorError {
-    mirror: String,
-    cause: String,
-}
-
-/// What a mirror was built with. It has at least one source.
-pub(crate) struct Definition {
-    pub(crate) name: Arc<str>,
-    pub(crate) store: Store,
-    pub(crate) schema: Arc<Schema>,
-    pub(crate) sources: Vec<Source>,
-    version: u32,
+    pub(crate) mirror: String,
+    pub(crate) cause: String,
 }
 
 impl MirrorBuilder {
     pub(crate) fn new(name: &str, schema: &str) -> MirrorBuilder {
-        MirrorBuilder { name: name.to_owned(), schema: schema.to_owned(), version: 1, sources: Vec::new() }
+        MirrorBuilder {
+            name: name.to_owned(),
+            schema: schema.to_owned(),
+            version: 1,
+            sources: Vec::new(),
+            functions: Functions::default(),
+        }
     }
 
     /// Gives rows to each stored state of a `Durable`. States are migrated in memory.
@@ -57,6 +56,7 @@ impl MirrorBuilder {
         durable: &Durable<S, K>,
         insert: impl Fn(&K, &S::State, &mut Rows) + Send + Sync + 'static,
     ) -> Self {
+        self.functions.add(&insert);
         self.sources.push(Source {
             followed: Followed::states(durable),
             function: Box::new(move |value, rows| {
@@ -73,6 +73,7 @@ impl MirrorBuilder {
         collection: &Collection<S, I, V>,
         insert: impl Fn(&K, &I, &V, &mut Rows) + Send + Sync + 'static,
     ) -> Self {
+        self.functions.add(&insert);
         self.sources.push(Source {
             followed: Followed::items(durable, collection),
             function: Box::new(move |value, rows| {
@@ -84,8 +85,8 @@ impl MirrorBuilder {
 
     /// After a start with another version, queries wait until all rows are computed again. Default: 1.
     ///
-    /// Each start does that in the background anyway, and makes queries wait from the first row that differs.
-    /// Raise the version if a changed function affects only rare rows, and no query may see the old ones.
+    /// Another executable does that anyway. Raise it only if the same executable gives other rows, as when a
+    /// function reads a static variable.
     pub fn version(mut self, version: u32) -> Self {
         self.version = version;
         self
@@ -105,7 +106,7 @@ impl MirrorBuilder {
     }
 
     fn check(self) -> Result<Definition, String> {
-        let MirrorBuilder { name, schema, version, sources } = self;
+        let MirrorBuilder { name, schema, version, sources, functions } = self;
         let is_plain = name.bytes().all(|letter| letter.is_ascii_alphanumeric() || b"-_".contains(&letter));
         if !is_plain || !(1..=NAME_BYTES_MAX).contains(&name.len()) {
             return Err(format!("a name has 1 to {NAME_BYTES_MAX} letters, digits, `-` and `_`"));
@@ -115,28 +116,19 @@ impl MirrorBuilder {
         if let Some(other) = sources.iter().find(|source| !source.followed.has_store_of(first)) {
             return Err(format!("{first} and {} are in different stores", other.followed));
         }
-        Ok(Definition { name: name.into(), store: first.store.clone(), schema, sources, version })
+        Ok(Definition {
+            name: name.into(),
+            store: first.store.clone(),
+            schema,
+            sources,
+            version,
+            program: functions.program(),
+        })
     }
 }
 
 impl fmt::Debug for MirrorBuilder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("MirrorBuilder").field(&self.name).finish()
-    }
-}
-
-impl Definition {
-    /// A file with another layout is replaced (U85).
-    pub(crate) fn layout(&self) -> Vec<String> {
-        self.sources
-            .iter()
-            .map(|source| source.followed.to_string())
-            .chain([self.schema.sql.clone()])
-            .collect()
-    }
-
-    /// A file with other versions is compared (U84).
-    pub(crate) fn versions(&self) -> Vec<u32> {
-        self.sources.iter().map(|source| source.followed.version).chain([self.version]).collect()
     }
 }

@@ -11,12 +11,27 @@ use parking_lot::Mutex;
 use serde_json::Value;
 use throng_durable::{__private::store_local, Store, queries::QueryError};
 
-use crate::query::{Queries, Request, ResultSet};
+use crate::{
+    cell::Cell,
+    datum::Datum,
+    query::{Gaps, Queries, Request, Tenants},
+};
 
 const RESULT_BYTES_MAX: usize = 256 << 20;
 
 #[derive(Default)]
 struct StoreMirrors(Mutex<BTreeMap<Arc<str>, Weak<Queries>>>);
+
+/// The rows of a query, whose cells are null, numbers or texts.
+#[derive(Debug, PartialEq)]
+pub struct ResultSet {
+    /// The names of the columns.
+    pub columns: Vec<String>,
+    /// The rows.
+    pub rows: Vec<Vec<Value>>,
+    /// As in [`SqlRows`](crate::SqlRows).
+    pub unreadable: u64,
+}
 
 /// A mirror that this node has started.
 pub struct StartedMirror(Arc<Queries>);
@@ -50,7 +65,7 @@ impl StartedMirror {
         &self.0.shared.definition.schema.sql
     }
 
-    /// Runs a query that an operator has typed.
+    /// Runs a query that an operator has typed, on the rows of all tenants.
     ///
     /// # Errors
     ///
@@ -66,13 +81,20 @@ impl StartedMirror {
         timeout: Duration,
     ) -> Result<ResultSet, QueryError> {
         let request = Request {
+            tenants: Tenants::All,
+            gaps: Gaps::Shown,
             allows_stale,
-            timeout,
+            timeout: Some(timeout),
             bytes_max: RESULT_BYTES_MAX,
             is_timed: false,
-            ..Request::new(sql, Ok(Value::Null))
+            ..Request::new(sql, Ok(Datum::Unit))
         };
-        Ok(self.0.run(&request, &[]).await?.0)
+        let result = self.0.run(request).await?;
+        Ok(ResultSet {
+            columns: result.columns.into_iter().map(|column| column.name).collect(),
+            rows: result.rows.into_iter().map(|row| row.into_iter().map(Cell::into_json).collect()).collect(),
+            unreadable: result.unreadable,
+        })
     }
 
     /// Compares the mirror with its store, and reports the number of values so far.

@@ -1,29 +1,33 @@
 //! The handle of a mirror, and its process.
 
 use std::{
+    error::Error,
     fmt,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, Weak},
 };
 
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use serde::{Serialize, de::DeserializeOwned};
-use throng_durable::queries::QueryError;
+use throng_durable::{__private::store_local, queries::QueryError};
 use throng_runtime::{
     ChildSpec, Ctx, Exit, GenServer, Init, IntoChild, ProcessId, readiness::ReadinessCheck,
 };
 use tokio::time::{Instant, timeout};
 
 use crate::{
-    MirrorBuilder, SqlQuery,
-    builder::Definition,
+    MirrorBuilder, MirrorError, SqlQuery,
+    backup_check::{self, SourceGaps},
     console,
+    datum::Datum,
+    declared::{self, Argument, DeclaredQuery},
+    definition::Definition,
     file::Location,
     follower,
     query::{Queries, Request},
     state::{LAG_MAX, Shared},
     status,
-    value::to_json,
 };
 
 /// A copy of durable states in SQLite, for filters, joins, text search and reports. Cloning gives another
@@ -34,7 +38,7 @@ use crate::{
 ///
 /// ```
 /// # use throng_durable::{Durable, Persist};
-/// # use throng_mirror::Mirror;
+/// # use throng_mirror::{Mirror, query};
 /// # async fn example(node: throng_runtime::Node, carts: Durable<impl Persist<State = Vec<String>>, u64>)
 /// # -> Result<(), Box<dyn std::error::Error>> {
 /// let shop = Mirror::builder("shop", "CREATE TABLE items (cart INTEGER, name TEXT)")
@@ -45,7 +49,7 @@ use crate::{
 ///     })
 ///     .build("data/mirrors")?;
 /// node.start(&shop).await?;
-/// let with_tea = shop.query::<u64>("SELECT cart FROM items WHERE name = ?", "tea").all().await?;
+/// let with_tea = query!(shop, u64, "SELECT cart FROM items WHERE name = ?", "tea").all().await?;
 /// # Ok(()) }
 /// ```
 #[derive(Clone)]
@@ -60,6 +64,10 @@ pub struct MirrorServer {
     follower: ProcessId,
 }
 
+/// The mirrors that were built on one store.
+#[derive(Default)]
+struct Definitions(Mutex<Vec<Weak<Definition>>>);
+
 /// Marks a mirror as running, until it is dropped.
 struct Running(Arc<Queries>);
 
@@ -72,6 +80,10 @@ impl Mirror {
     pub(crate) fn new(definition: Definition, folder: &Path) -> Mirror {
         let queries = Arc::new(Queries::new(Shared::new(definition)));
         status::register(&queries);
+        let definition = &queries.shared.definition;
+        let built = store_local::<Definitions>(&definition.store);
+        built.0.lock().retain(|other| other.strong_count() > 0);
+        built.0.lock().push(Arc::downgrade(definition));
         Mirror { queries, folder: Arc::new(folder.to_owned()) }
     }
 
@@ -79,14 +91,52 @@ impl Mirror {
     ///
     /// The parameters are `()`, one value, a tuple for `?` and `?1`, or a struct for `:name`. The SQL is a
     /// constant, so that no text of a user can become a part of it.
+    ///
+    /// Prefer [`query!`](crate::query!), whose queries are checked before they run.
     pub fn query<T: DeserializeOwned>(&self, sql: &'static str, parameters: impl Serialize) -> SqlQuery<T> {
         self.query_unchecked(sql, parameters)
     }
 
-    /// As [`query`](Self::query), with SQL that the program has put together. Use only constant parts for it:
-    /// a query can read the rows of all tenants.
+    /// As [`query`](Self::query), with SQL that the program has put together. Use only constant parts for it.
     pub fn query_unchecked<T: DeserializeOwned>(&self, sql: &str, parameters: impl Serialize) -> SqlQuery<T> {
-        SqlQuery::new(&self.queries, Request::new(sql, to_json(parameters)))
+        SqlQuery::new(&self.queries, Request::new(sql, Datum::of(&parameters)))
+    }
+
+    /// For [`query!`](crate::query!).
+    #[doc(hidden)]
+    pub fn query_declared<T: DeserializeOwned>(
+        &self,
+        query: &DeclaredQuery,
+        arguments: impl IntoIterator<Item = Argument>,
+    ) -> SqlQuery<T> {
+        SqlQuery::new(&self.queries, Request::new(query.sql, query.parameters(arguments)))
+    }
+
+    /// Checks each [`query!`](crate::query!) of the program: its SQL, its parameters and the type of its
+    /// rows.
+    ///
+    /// It needs no data, and the mirror need not run. A query may also fit another mirror of the same store.
+    ///
+    /// # Errors
+    ///
+    /// It names the file, the line and the mistake of each query that does not fit.
+    pub fn check_queries(&self) -> Result<(), MirrorError> {
+        let own = &self.queries.shared.definition;
+        let mut mirrors = vec![own.clone()];
+        let built = store_local::<Definitions>(&own.store).0.lock().clone();
+        mirrors.extend(built.iter().filter_map(Weak::upgrade).filter(|other| !Arc::ptr_eq(other, own)));
+        let cause = match declared::mistakes(&mirrors) {
+            Ok(mistakes) if mistakes.is_empty() => return Ok(()),
+            Ok(mistakes) => format!("these queries do not fit it:\n  {}", mistakes.join("\n  ")),
+            Err(cause) => cause,
+        };
+        Err(MirrorError { mirror: own.name.to_string(), cause })
+    }
+
+    /// For `check-data`: the sources of which a backup file has values that would get no rows. It blocks.
+    #[doc(hidden)]
+    pub fn gaps_in_backup(&self, path: &Path) -> Result<Vec<SourceGaps>, Box<dyn Error + Send + Sync>> {
+        backup_check::gaps(&self.queries.shared.definition, path)
     }
 
     /// Waits until the mirror has all calls that were answered so far, also while it is being built.
@@ -139,7 +189,10 @@ impl GenServer for MirrorServer {
             .map_err(|_| std::io::Error::other(format!("the {label} is supervised twice")))?;
         let location = Location::lock(&shared.definition, &folder).await?;
         let readiness = ReadinessCheck::new(ctx.node(), label.clone());
-        shared.state.modify(|state| state.started_at = Some(Instant::now()));
+        shared.state.modify(|state| {
+            state.started_at = Some(Instant::now());
+            state.start_progress_at = state.started_at;
+        });
         console::register(&queries);
         let running = Running(queries);
         let follower = ctx.spawn_link(async move |ctx| {

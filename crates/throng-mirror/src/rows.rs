@@ -1,17 +1,22 @@
-//! The rows of one state or item (U83). Pure.
+//! The rows of one state or item (U83), or the gap that it leaves (U91).
 
-use std::{fmt, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    fmt,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
 use serde::Serialize;
-use serde_json::Value;
 use throng_durable::__private::{Followed, FollowedValue};
-use throng_runtime::__private::catch;
+use throng_runtime::__private::{catch, warn_limited};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
-    schema::{Column, ColumnKind, Schema},
-    search::{fold, scope_token},
-    value::{spread, to_cell, to_json, to_text, type_name},
+    cell::Cell,
+    column::{ColumnKind, Misfit},
+    datum::Datum,
+    schema::{Column, Schema, Table},
+    search::{indexed, scope_token},
 };
 
 type RowFunction = Box<dyn Fn(&FollowedValue, &mut Rows) -> Result<(), String> + Send + Sync>;
@@ -19,13 +24,30 @@ type RowFunction = Box<dyn Fn(&FollowedValue, &mut Rows) -> Result<(), String> +
 /// Collects the rows of one state or item, in a function of [`MirrorBuilder`](crate::MirrorBuilder).
 pub struct Rows {
     schema: Arc<Schema>,
-    rows: Result<Vec<Row>, String>,
+    rows: Vec<Row>,
+    gap: Option<Gap>,
 }
 
 pub(crate) struct Row {
     /// An index into the tables of the schema.
     pub(crate) table: usize,
-    pub(crate) cells: Vec<Value>,
+    pub(crate) cells: Vec<Cell>,
+}
+
+/// Why a state or an item has no rows, and where they are missing.
+pub(crate) struct Gap {
+    pub(crate) cause: String,
+    /// Whether the function cannot give rows to any such value.
+    pub(crate) is_mistake: bool,
+    pub(crate) extents: BTreeSet<Extent>,
+}
+
+/// The rows of one tenant in one table. What is not known stands for all.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Extent {
+    pub(crate) table: Option<usize>,
+    /// The tenant's token.
+    pub(crate) tenant: Option<String>,
 }
 
 /// What a mirror follows, with the function that gives its rows.
@@ -38,17 +60,32 @@ impl Rows {
     /// Adds a row: a tuple in the order of the columns, or a struct with a field for each column.
     ///
     /// Booleans become 0 and 1, plain variants their names, and lists and structs JSON. If the row does not
-    /// fit its table, the state or item has no rows, and counts as [unreadable](crate::SqlRows::unreadable).
+    /// fit its table, the state or item has no rows, and is a [gap](crate::SqlQuery::allow_gaps).
     pub fn insert(&mut self, table: &str, values: impl Serialize) {
-        self.insert_json(table, to_json(values));
+        self.insert_datum(table, Datum::of(&values));
     }
 
-    fn insert_json(&mut self, table: &str, values: Result<Value, String>) {
-        let Ok(rows) = &mut self.rows else { return };
-        match values.and_then(|values| Row::new(&self.schema, table, values)) {
-            Ok(row) => rows.push(row),
-            Err(cause) => self.rows = Err(format!("cannot insert into `{table}`: {cause}")),
+    fn insert_datum(&mut self, name: &str, values: Result<Datum, String>) {
+        let mut extent = Extent { table: self.schema.index_of(name), tenant: None };
+        let row = match (extent.table, values) {
+            (None, _) => Err(Misfit::Type("the schema has no such table".to_owned())),
+            (_, Err(cause)) => Err(Misfit::Value(cause)),
+            (Some(table), Ok(values)) => {
+                cells_of(&self.schema, table, values, &mut extent.tenant).map(|cells| Row { table, cells })
+            }
+        };
+        match row {
+            Ok(row) => self.rows.push(row),
+            Err(misfit) => {
+                let is_mistake = matches!(misfit, Misfit::Type(_));
+                self.add_gap(format!("cannot insert into `{name}`: {misfit}"), is_mistake, extent);
+            }
         }
+    }
+
+    /// The first cause stays.
+    fn add_gap(&mut self, cause: String, is_mistake: bool, extent: Extent) {
+        self.gap.get_or_insert(Gap { cause, is_mistake, extents: BTreeSet::new() }).extents.insert(extent);
     }
 }
 
@@ -59,53 +96,99 @@ impl fmt::Debug for Rows {
 }
 
 impl Source {
-    pub(crate) fn rows(&self, schema: &Arc<Schema>, value: &FollowedValue) -> Result<Vec<Row>, String> {
-        let mut rows = Rows { schema: schema.clone(), rows: Ok(Vec::new()) };
-        catch(|| (self.function)(value, &mut rows)).map_err(|panic| panic.to_string())??;
-        rows.rows
+    pub(crate) fn rows(&self, schema: &Arc<Schema>, value: &FollowedValue) -> Result<Vec<Row>, Gap> {
+        let mut rows = Rows { schema: schema.clone(), rows: Vec::new(), gap: None };
+        let outcome =
+            catch(|| (self.function)(value, &mut rows)).unwrap_or_else(|panic| Err(panic.to_string()));
+        if let Err(cause) = outcome {
+            rows.add_gap(cause, false, Extent::default());
+        }
+        let Some(mut gap) = rows.gap else { return Ok(rows.rows) };
+        gap.extents.extend(rows.rows.iter().map(|row| row.extent(schema)));
+        Err(gap)
+    }
+
+    /// Names a value and the cause of its gap.
+    pub(crate) fn problem(&self, value: &FollowedValue, gap: &Gap) -> String {
+        format!("{} {}: {:.500}", self.followed, value.owner(), gap.cause)
+    }
+}
+
+impl Gap {
+    /// SQLite has refused one of these rows.
+    pub(crate) fn of_refused(rows: &[Row], schema: &Schema, cause: String) -> Gap {
+        Gap { cause, is_mistake: false, extents: rows.iter().map(|row| row.extent(schema)).collect() }
     }
 }
 
 impl Row {
-    fn new(schema: &Schema, table: &str, values: Value) -> Result<Row, String> {
-        let table = schema.index_of(table).ok_or("the schema has no such table")?;
-        let columns = &schema.tables[table].columns;
-        let cells = spread(values, columns)?.into_iter().zip(columns).map(|(value, column)| {
-            cell_for(column, value).map_err(|cause| format!("the value for `{}` {cause}", column.name))
-        });
-        Ok(Row { table, cells: cells.collect::<Result<_, _>>()? })
-    }
-
     pub(crate) fn hash(&self) -> u64 {
-        xxh3_64(&serde_json::to_vec(&self.cells).expect("JSON values can be written as JSON"))
+        xxh3_64(&serde_json::to_vec(&self.cells).expect("cells can be written as JSON"))
+    }
+
+    pub(crate) fn extent(&self, schema: &Schema) -> Extent {
+        let table = &schema.tables[self.table];
+        Extent {
+            table: Some(self.table),
+            tenant: table.tenant.map(|index| table.tenant_token(&self.cells[index])),
+        }
     }
 }
 
-/// SQLite itself would store any value in any column.
-fn cell_for(column: &Column, value: Value) -> Result<Value, String> {
-    if column.kind == ColumnKind::Words {
-        return Ok(words_of(value).into());
+/// After a misfit, `tenant` has the row's tenant, if that fits.
+fn cells_of(
+    schema: &Schema,
+    table: usize,
+    values: Datum,
+    tenant: &mut Option<String>,
+) -> Result<Vec<Cell>, Misfit> {
+    let table = &schema.tables[table];
+    let values = values.spread(&table.columns).map_err(Misfit::Type)?;
+    let cells = Vec::from_iter(values.into_iter().zip(&table.columns).map(|(value, column)| {
+        warn_of_type(table, column, &value);
+        cell_for(schema, column, value).map_err(|misfit| match misfit {
+            Misfit::Type(cause) => Misfit::Type(format!("the value for `{}` {cause}", column.name)),
+            Misfit::Value(cause) => Misfit::Value(format!("the value for `{}` {cause}", column.name)),
+        })
+    }));
+    if cells.iter().any(Result::is_err) {
+        *tenant =
+            table.tenant.and_then(|index| cells[index].as_ref().ok()).map(|cell| table.tenant_token(cell));
     }
-    let cell = to_cell(value)?;
-    let (fits, declared) = match column.kind {
-        ColumnKind::Any | ColumnKind::Words => return Ok(cell),
-        ColumnKind::Scope => return Ok(scope_token(&to_text(cell)).into()),
-        ColumnKind::Integer => (cell.is_i64(), "INTEGER"),
-        // The decimals of further crates serialize as text.
-        ColumnKind::Real => (cell.as_str().is_none_or(|text| text.parse().is_ok_and(f64::is_finite)), "REAL"),
-        ColumnKind::Text => (cell.is_string(), "TEXT"),
-    };
-    if fits || cell.is_null() {
-        Ok(cell)
-    } else {
-        Err(format!("is {}, but the column is {declared}", type_name(&cell)))
+    cells.into_iter().collect()
+}
+
+fn warn_of_type(table: &Table, column: &Column, value: &Datum) {
+    if let Some(advice) = column.kind.advice(value)
+        && !column.has_warned.swap(true, Relaxed)
+    {
+        let name = format!("{}.{}", table.name, column.name);
+        warn_limited(&name, advice, &"declare the column with its digits, as in DECIMAL(12, 2)");
     }
 }
 
-fn words_of(value: Value) -> String {
+fn cell_for(schema: &Schema, column: &Column, value: Datum) -> Result<Cell, Misfit> {
+    match column.kind {
+        ColumnKind::Words => Ok(Cell::Text(words_of(value))),
+        ColumnKind::Scope => Ok(Cell::Text(scope_token(&schema.tenant_cell(value)?.into_text()))),
+        _ => column.kind.store(value),
+    }
+}
+
+fn words_of(value: Datum) -> String {
+    let join = |values: Vec<String>| values.join(" ");
     match value {
-        Value::Array(values) => Vec::from_iter(values.into_iter().map(words_of)).join(" "),
-        Value::Object(fields) => words_of(fields.into_values().collect()),
-        single => fold(&to_text(single)),
+        Datum::Null | Datum::Unit => String::new(),
+        Datum::Bool(flag) => flag.to_string(),
+        Datum::Integer(number) => indexed(&number.to_string()),
+        Datum::Float(number) => indexed(&Cell::Real(number).into_text()),
+        Datum::Text(text) => indexed(&text),
+        Datum::Foreign(foreign) => indexed(&foreign.to_text()),
+        Datum::List(values) | Datum::Tuple(values) => join(values.into_iter().map(words_of).collect()),
+        Datum::Map(mut fields) => {
+            // The order of a `HashMap` would make the function impure.
+            fields.sort_by(|one, other| one.0.cmp(&other.0));
+            join(fields.into_iter().map(|(_, value)| words_of(value)).collect())
+        }
     }
 }

@@ -18,8 +18,9 @@ use tokio::{
 };
 
 use crate::{
-    builder::Definition,
+    definition::Definition,
     file::{Place, Summary},
+    versions::Versions,
 };
 
 /// Queries wait this long by default, and watches and the status report a greater lag.
@@ -50,9 +51,11 @@ pub(crate) struct State {
     pub(crate) started_at: Option<Instant>,
     /// The open file. Its replacement has another `Arc`.
     pub(crate) place: Option<Arc<Place>>,
-    pub(crate) summary: Summary,
-    /// For each table, the number of transactions that have changed it.
-    pub(crate) table_versions: Vec<u64>,
+    pub(crate) summary: Arc<Summary>,
+    pub(crate) versions: Versions,
+    /// It is missing once the mirror has caught up after its start. Until then, it is when the follower last
+    /// ended a step.
+    pub(crate) start_progress_at: Option<Instant>,
     /// Whether the first comparison of the file has ended.
     pub(crate) is_built: bool,
     /// Whether no comparison runs for which queries wait.
@@ -70,10 +73,9 @@ pub(crate) struct State {
 
 impl Shared {
     pub(crate) fn new(definition: Definition) -> Shared {
-        let state = State { table_versions: vec![0; definition.schema.tables.len()], ..State::default() };
         Shared {
             definition: Arc::new(definition),
-            state: ordered_watch::Sender::new(state),
+            state: ordered_watch::Sender::new(State::default()),
             requests: AtomicU64::new(0),
             wants_comparison: AtomicBool::new(false),
             has_watches: AtomicBool::new(false),
@@ -106,6 +108,15 @@ impl Shared {
             }
         }
         Ok(())
+    }
+
+    /// Whether the mirror has not caught up since its start, and is on its way.
+    pub(crate) fn is_starting(&self) -> bool {
+        let has_outage = self.definition.store.outage().is_some();
+        let state = self.state.borrow();
+        // The file is not open while it gets a new index.
+        let has_progress = |time: Instant| state.place.is_none() || time.elapsed() < FAILURE_TIMEOUT;
+        !has_outage && !state.is_stuck() && state.start_progress_at.is_some_and(has_progress)
     }
 
     pub(crate) fn unavailable(&self, cause: impl Display) -> QueryError {
@@ -154,11 +165,6 @@ impl State {
 
     pub(crate) fn has_answered(&self, request: u64) -> bool {
         self.is_complete && self.answered >= request
-    }
-
-    /// A number that grows with each change of these tables.
-    pub(crate) fn version_of(&self, tables: &[usize]) -> u64 {
-        tables.iter().map(|table| self.table_versions[*table]).sum()
     }
 
     pub(crate) fn close_file(&mut self) {

@@ -1,16 +1,15 @@
 //! The status tables of mirrors, and of their slowest queries (U91).
 
-use std::{cmp::Reverse, collections::BTreeMap, sync::Arc, time::Duration};
+use std::sync::Arc;
 
-use parking_lot::Mutex;
 use throng_runtime::status::{Column, Row, StatusTable};
 
 use crate::{
-    query::{Queries, one_line},
+    lexer::one_line,
+    query::{Queries, Times},
     state::LAG_MAX,
 };
 
-const TIMED_QUERIES_MAX: usize = 256;
 const SHOWN_QUERIES_MAX: usize = 10;
 
 static MIRRORS: StatusTable<Queries, 1, 8> = StatusTable::new(
@@ -43,39 +42,9 @@ static SLOWEST: StatusTable<Queries, 2, 4> = StatusTable::new(
     query_rows,
 );
 
-#[derive(Default)]
-pub(crate) struct QueryTimes(Mutex<BTreeMap<Arc<str>, Times>>);
-
-#[derive(Clone, Copy, Default)]
-struct Times {
-    runs: u64,
-    total: Duration,
-    longest: Duration,
-    scanned: u64,
-}
-
 pub(crate) fn register(queries: &Arc<Queries>) {
     MIRRORS.register(queries);
     SLOWEST.register(queries);
-}
-
-impl QueryTimes {
-    pub(crate) fn record(&self, sql: &Arc<str>, time: Duration, scanned: u64) {
-        let mut all = self.0.lock();
-        let times = all.entry(sql.clone()).or_default();
-        *times = Times {
-            runs: times.runs + 1,
-            total: times.total + time,
-            longest: times.longest.max(time),
-            scanned,
-        };
-        if all.len() > TIMED_QUERIES_MAX
-            && let Some(fastest) =
-                all.iter().min_by_key(|(_, times)| times.longest).map(|(sql, _)| sql.clone())
-        {
-            all.remove(&fastest);
-        }
-    }
 }
 
 fn mirror_rows(Queries { shared, watches, .. }: &Queries) -> Vec<Row<1, 8>> {
@@ -111,11 +80,9 @@ fn mirror_rows(Queries { shared, watches, .. }: &Queries) -> Vec<Row<1, 8>> {
 }
 
 fn query_rows(Queries { shared, times, .. }: &Queries) -> Vec<Row<2, 4>> {
-    let mut all = Vec::from_iter(times.0.lock().clone());
-    all.sort_by_key(|(_, times)| Reverse(times.longest));
     let row = |(sql, Times { runs, total, longest, scanned }): (Arc<str>, Times)| {
         let values = [runs as f64, total.as_secs_f64() / runs as f64, longest.as_secs_f64(), scanned as f64];
         Row::new([&shared.definition.name, &one_line(&sql)], values)
     };
-    all.into_iter().take(SHOWN_QUERIES_MAX).map(row).collect()
+    times.slowest_first().into_iter().take(SHOWN_QUERIES_MAX).map(row).collect()
 }

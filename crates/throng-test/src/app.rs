@@ -102,12 +102,16 @@ impl<S: Part> TestApp<S> {
     }
 
     /// Compares the application's types with a lock file, as [`assert_schema`](crate::assert_schema) does.
+    /// It also checks each `query!` against the mirror.
     ///
     /// # Panics
     ///
-    /// If they differ. An application that has never stored anything needs no file.
+    /// If they differ, or a query does not fit. An application that has never stored anything needs no file.
     #[track_caller]
     pub fn assert_schema(&self, path: impl AsRef<Path>) {
+        if let Err(error) = self.assembly.check_queries() {
+            panic!("{error}");
+        }
         let schema = self.assembly.schema.clone();
         if path.as_ref().exists() || !schema.description().items.is_empty() {
             crate::assert_schema(schema, path);

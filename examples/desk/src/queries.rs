@@ -1,40 +1,47 @@
-//! The SQL mirror, and the questions that pages ask it. Each query names its organisation or its user.
+//! The SQL mirror, and the questions that pages ask it.
 
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use throng::mirror::{Mirror, MirrorBuilder, SqlQuery};
+use throng::mirror::{Mirror, MirrorBuilder, SqlQuery, query};
 use throng::{prelude::*, queries::QueryError};
 
 use crate::organisation::{BY_MEMBER, Organisation};
 use crate::ticket::{COMMENTS, Request, Status, Ticket};
 use crate::{Services, accounts::User};
 
-pub(crate) const PAGE_ROWS: usize = 25;
+pub(crate) const PAGE_ROWS: u64 = 25;
 
 const SCHEMA: &str = "
-    CREATE TABLE tickets (organisation TEXT, number INTEGER, subject TEXT, customer TEXT, status TEXT,
-                          assignee TEXT, is_urgent BOOLEAN, opened_at TEXT, answered_at TEXT);
+    CREATE TABLE tickets (organisation TEXT TENANT, number INTEGER, subject TEXT, customer TEXT, status TEXT,
+                          assignee TEXT, is_urgent BOOLEAN, opened_at TIMESTAMP, answered_at TIMESTAMP);
     CREATE INDEX tickets_number ON tickets (organisation, number);
     CREATE INDEX tickets_age ON tickets (organisation, opened_at, number, status, assignee, is_urgent);
     CREATE INDEX tickets_status ON tickets (organisation, status);
-    CREATE TABLE members (organisation TEXT, organisation_name TEXT, email TEXT, name TEXT);
+    CREATE TABLE members (organisation TEXT TENANT, organisation_name TEXT, email TEXT, name TEXT);
     CREATE INDEX members_email ON members (email, organisation);
     CREATE VIRTUAL TABLE words USING fts5 (number UNINDEXED, scope, text);";
 
-/// The statement of the inbox. Its variants differ in their source of tickets, and in their order.
+/// The query of the inbox. Its variants differ in their source of tickets, and in their order.
 macro_rules! inbox {
-    ($tickets:literal, $order:literal) => {
-        concat!(
-            "SELECT t.number, t.subject, t.customer, t.status, t.is_urgent, t.opened_at, m.name AS assignee
-             FROM ",
-            $tickets,
-            " LEFT JOIN members m ON m.organisation = t.organisation AND m.email = t.assignee
-             WHERE t.organisation = ?1 AND (?2 IS NULL OR t.status = ?2)
-               AND (?3 IS NULL OR coalesce(m.email, 'nobody') = ?3) AND (NOT ?4 OR t.is_urgent) ",
-            $order,
-            " LIMIT ?6 OFFSET ?7"
+    ($mirror:expr, $filter:expr, $tickets:literal, $order:literal) => {
+        query!(
+            $mirror,
+            InboxRow,
+            concat!(
+                "SELECT t.number, t.subject, t.customer, t.status, t.is_urgent, t.opened_at, m.name AS assignee
+                 FROM ",
+                $tickets,
+                " LEFT JOIN members m ON m.email = t.assignee
+                 WHERE (:status IS NULL OR t.status = :status) AND (NOT :urgent OR t.is_urgent)
+                   AND (:assignee IS NULL OR coalesce(m.email, 'nobody') = :assignee) ",
+                $order
+            ),
+            status = $filter.status,
+            assignee = $filter.assignee,
+            urgent = $filter.urgent,
+            search = $filter.search,
         )
     };
 }
@@ -91,25 +98,26 @@ pub(crate) fn mirror((organisations, tickets): (Durable<Organisation>, Durable<T
         })
 }
 
-/// One page of tickets, and one more row if another page follows. A search has its best match first.
+/// One page of tickets. A search has its best match first.
 pub(crate) fn inbox(mirror: &Mirror, organisation: &str, filter: &Filter) -> SqlQuery<InboxRow> {
-    let Filter { status, assignee, urgent, search, order, page } = filter;
-    let sql = match order {
-        _ if search.is_some() => inbox!(
-            "words(search_prefix(?5, ?1)) w CROSS JOIN tickets t ON t.number = w.number",
+    let tickets = match filter.order {
+        _ if filter.search.is_some() => inbox!(
+            mirror,
+            filter,
+            "words(search_prefix(:search)) w CROSS JOIN tickets t ON t.number = w.number",
             "GROUP BY t.number ORDER BY min(w.rank), t.number DESC"
         ),
-        Order::Newest => inbox!("tickets t", "ORDER BY t.opened_at DESC, t.number DESC"),
-        Order::Oldest => inbox!("tickets t", "ORDER BY t.opened_at, t.number"),
-        Order::Assignee => inbox!("tickets t", "ORDER BY sort_key(m.name) NULLS LAST, t.number DESC"),
+        Order::Newest => inbox!(mirror, filter, "tickets t", "ORDER BY t.opened_at DESC, t.number DESC"),
+        Order::Oldest => inbox!(mirror, filter, "tickets t", "ORDER BY t.opened_at, t.number"),
+        Order::Assignee => {
+            inbox!(mirror, filter, "tickets t", "ORDER BY sort_key(m.name) NULLS LAST, t.number DESC")
+        }
     };
-    let offset = usize::from(*page) * PAGE_ROWS;
-    mirror.query(sql, (organisation, status, assignee, urgent, search, PAGE_ROWS + 1, offset))
+    tickets.tenant(organisation).page(filter.page.into(), PAGE_ROWS)
 }
 
 pub(crate) fn counts(mirror: &Mirror, organisation: &str) -> SqlQuery<(Status, u64)> {
-    mirror
-        .query("SELECT status, count(*) FROM tickets WHERE organisation = ? GROUP BY status", (organisation,))
+    query!(mirror, (Status, u64), "SELECT status, count(*) FROM tickets GROUP BY status").tenant(organisation)
 }
 
 /// The names and ids of the organisations of which a user is a member, or that have invited the user.
@@ -122,8 +130,9 @@ pub(crate) async fn organisations(
         Ok(page) => Ok(page.rows.into_iter().map(|row| (row.summary, row.key)).collect()),
         // Nodes of release 0.1.4 lack the index, and know their members only by address.
         Err(QueryError::Building { .. }) => {
-            let sql = "SELECT organisation_name, organisation FROM members WHERE email = ?";
-            Ok(services.mirror.query(sql, (&user.email,)).all().await?.iter().cloned().collect())
+            const SQL: &str = "SELECT organisation_name, organisation FROM members WHERE email = ?";
+            let memberships = query!(services.mirror, (String, String), SQL, user.email).all_tenants();
+            Ok(memberships.all().await?.into_iter().collect())
         }
         Err(error) => Err(error),
     }

@@ -5,10 +5,12 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use throng::jobs::{Job, JobCtx, JobResult};
+use throng::mirror::query;
 
 use crate::{Services, organisation::DurableOrganisationClient};
 
 const WEEK: Duration = Duration::from_hours(7 * 24);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const FIGURES: &str = "
     SELECT organisation,
            count(*) FILTER (WHERE opened_at >= ?1 AND opened_at < ?2) AS opened,
@@ -36,8 +38,8 @@ impl Job for WeeklyReport {
         let tick = job.tick().ok_or("a report needs its schedule")?;
         let start = Timestamp::try_from(tick - WEEK)?;
         let end = Timestamp::try_from(tick)?;
-        let query = services.mirror.query(FIGURES, (start, end)).timeout(Duration::from_secs(60));
-        for Figures { organisation, opened, answered, open } in query.all().await? {
+        let figures = query!(services.mirror, Figures, FIGURES, start, end).all_tenants();
+        for Figures { organisation, opened, answered, open } in figures.timeout(TIMEOUT).all().await? {
             let text = format!("New tickets: {opened}\nAnswered: {answered}\nStill open: {open}");
             services.organisations.via(organisation).report(end, text).await?;
         }

@@ -14,7 +14,7 @@ use throng::{
     Defaults,
     app::{App, AppError, Part},
     jobs::{Job, JobCtx, JobResult, Jobs},
-    mirror::{Mirror, MirrorBuilder},
+    mirror::{Mirror, MirrorBuilder, query},
     prelude::*,
     web::{
         HttpError,
@@ -101,7 +101,12 @@ fn build() -> String {
 }
 
 fn mirror(carts: Durable<Cart>) -> MirrorBuilder {
-    Mirror::builder("shop", "CREATE TABLE carts (id INTEGER)").states(&carts, |id, cart, rows| {
+    let schema = match build().as_str() {
+        "column added" => "CREATE TABLE carts (id INTEGER, total INTEGER)",
+        "column renamed" => "CREATE TABLE carts (number INTEGER)",
+        _ => "CREATE TABLE carts (id INTEGER)",
+    };
+    Mirror::builder("shop", schema).states(&carts, |id, cart, rows| {
         if cart.is_saved {
             rows.insert("carts", (id,));
         }
@@ -123,8 +128,8 @@ async fn remind(services: State<Services>) -> Result<(), HttpError> {
 
 /// It does not wait for the mirror, so it shows how far that is.
 async fn count(services: State<Services>) -> Result<String, HttpError> {
-    let counted = services.mirror.query::<u64>("SELECT count(*) FROM carts", ()).allow_stale().all().await?;
-    Ok(counted[0].to_string())
+    let counted = query!(services.mirror, u64, "SELECT count(id) FROM carts").allow_stale().one().await?;
+    Ok(counted.to_string())
 }
 
 async fn import(services: Services, _: Vec<String>) -> Result<(), AppError> {

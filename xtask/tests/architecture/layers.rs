@@ -1,5 +1,5 @@
-//! The layers within the large crates, the backups and the store's back end: a module uses only the modules
-//! below it.
+//! The layers within the large crates, the backups, the mirrors and the store's back end: a module uses only
+//! the modules below it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::{
 /// The layers of each crate, from the top. Modules of one layer use each other only if `+` joins them.
 ///
 /// Each `+` has its reason in ARCHITECTURE.md, which draws the same table.
-const LAYERS: [(&str, &[&str]); 4] = [
+const LAYERS: [(&str, &[&str]); 5] = [
     (
         "throng-durable",
         &[
@@ -72,6 +72,23 @@ const LAYERS: [(&str, &[&str]); 4] = [
             "bucket time",
             "options keys scratch",
             "error name location digest",
+        ],
+    ),
+    (
+        "throng-mirror",
+        &[
+            "mirror+builder",
+            "console status declared backup_check",
+            "query follower",
+            "state",
+            "file versions",
+            "definition",
+            "rows statement",
+            "schema",
+            "connection",
+            "column search",
+            "cell datum",
+            "lexer decimal time",
         ],
     ),
 ];

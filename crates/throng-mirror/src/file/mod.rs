@@ -1,23 +1,35 @@
-//! The file of a mirror, version 1: the user's tables, and ours.
+//! The file of a mirror, version 2: the user's tables, and ours.
 //!
 //! Rows and [`Progress`] change in one transaction (U82). So the file needs no sync: after a power loss it is
-//! only older. A file of another version is replaced.
+//! only older. A file of version 1 is migrated, and one of a later version is replaced.
 
+mod counts;
+mod gaps;
+mod known;
+mod layout;
 mod place;
+mod slack;
 mod update;
 mod upkeep;
 
-use std::{io, mem, sync::Arc};
+use std::{collections::BTreeSet, io, sync::Arc};
 
-use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension};
+use rusqlite::{Connection, ErrorCode, OpenFlags};
 use serde::{Deserialize, Serialize};
 use throng_durable::__private::{FollowedRange, JournalPositions};
 
-pub(crate) use self::place::{Location, Place};
-use self::{update::Update, upkeep::Upkeep};
-use crate::builder::Definition;
-
-const VERSION: u32 = 1;
+use self::{
+    counts::Counts,
+    layout::{Contents, Slots},
+    update::Update,
+    upkeep::Upkeep,
+};
+pub(crate) use self::{
+    counts::Summary,
+    gaps::{FoundGap, find_gap},
+    place::{Location, Place},
+};
+use crate::{definition::Definition, rows::Extent};
 
 /// `rows` has the table, the hash and the rowid of each row of a state or an item.
 const OWN_TABLES: &str = "
@@ -27,7 +39,8 @@ const OWN_TABLES: &str = "
         source INTEGER, key BLOB, hash INTEGER, rows BLOB, problem TEXT, PRIMARY KEY (source, key)
     ) WITHOUT ROWID;
     CREATE INDEX throng_problems ON throng_values (source, problem) WHERE problem IS NOT NULL;
-    INSERT INTO throng_progress VALUES (NULL, NULL);";
+    INSERT INTO throng_progress VALUES (NULL, NULL);
+    INSERT INTO throng_layout VALUES (NULL);";
 
 const SETTINGS: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON;
     PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 8000; PRAGMA journal_size_limit = 67108864;";
@@ -37,6 +50,7 @@ pub(crate) struct MirrorFile {
     definition: Arc<Definition>,
     connection: Connection,
     place: Arc<Place>,
+    slots: Slots,
     counts: Counts,
     upkeep: Upkeep,
     _location: Location,
@@ -55,6 +69,9 @@ pub(crate) enum Opening {
 pub(crate) struct Progress {
     pub(crate) positions: JournalPositions,
     pub(crate) versions: Vec<u32>,
+    /// The program whose functions have given the rows, or do so in the running comparison.
+    #[serde(default)]
+    pub(crate) program: Option<u64>,
     pub(crate) comparison: Option<Comparison>,
     pub(crate) is_built: bool,
     /// Whether the file may still have bytes of erased rows.
@@ -77,46 +94,14 @@ pub(crate) struct Comparison {
 pub(crate) enum ComparisonKind {
     /// Fresh queries wait for it.
     Required,
-    /// It becomes required if the program gives other rows than its predecessor.
-    AfterStart,
+    /// Version 1 also compared after each start.
+    #[serde(alias = "AfterStart")]
     Routine,
-}
-
-#[derive(Serialize, Deserialize)]
-struct Counts {
-    sources: Vec<SourceCount>,
-    tables: Vec<TableCount>,
-}
-
-#[derive(Clone, Default, Serialize, Deserialize)]
-struct SourceCount {
-    readable: i64,
-    unreadable: i64,
-}
-
-#[derive(Clone, Default, Serialize, Deserialize)]
-struct TableCount {
-    rows: i64,
-    /// The inserts and deletes since its statistics were computed.
-    changes: i64,
-}
-
-#[derive(Clone, Default)]
-pub(crate) struct Summary {
-    pub(crate) rows: u64,
-    pub(crate) bytes: u64,
-    pub(crate) unreadable: u64,
-    /// The cause of one unreadable value.
-    pub(crate) problem: Option<String>,
-    /// Whether most values of that value's source are unreadable, which fails all queries (U91).
-    pub(crate) is_broken: bool,
-    /// Readers load the statistics only when they connect.
-    pub(crate) statistics_version: u64,
 }
 
 /// What a transaction has done.
 pub(crate) struct Written {
-    pub(crate) changed_tables: Vec<bool>,
+    pub(crate) changed: BTreeSet<Extent>,
     /// A source whose function has given other rows for an unchanged value.
     pub(crate) differing_source: Option<usize>,
     pub(crate) summary: Summary,
@@ -133,31 +118,24 @@ pub(crate) enum FileError {
 }
 
 impl MirrorFile {
-    /// Replaces a file that is missing, damaged or of another layout (U85).
+    /// Changes the file to the definition's layout. It replaces one that is missing or damaged (U85).
     pub(crate) fn open(
         definition: Arc<Definition>,
         location: Location,
         place: Arc<Place>,
         opening: Opening,
     ) -> Result<(MirrorFile, Progress), FileError> {
-        let layout = serde_json::to_string(&(VERSION, definition.layout()))?;
-        let existing =
-            if opening == Opening::Replace || place.is_missing() { None } else { read(&place, &layout)? };
-        let (connection, progress, counts) = match existing {
+        let is_lost = opening == Opening::Replace || place.is_missing();
+        let existing = if is_lost { None } else { adopt(&place, &definition)? };
+        let (connection, Contents { slots, counts, progress }) = match existing {
             Some(existing) => existing,
             None if opening == Opening::Keep => {
                 return Err(FileError::Damaged("it cannot be opened again".to_owned()));
             }
-            None => (create(&place, &definition, &layout)?, Progress::default(), Counts::new(&definition)),
+            None => create(&place, &definition)?,
         };
-        let file = MirrorFile {
-            definition,
-            connection,
-            place,
-            counts,
-            upkeep: Upkeep::default(),
-            _location: location,
-        };
+        let upkeep = Upkeep::default();
+        let file = MirrorFile { definition, connection, place, slots, counts, upkeep, _location: location };
         Ok((file, progress))
     }
 
@@ -172,47 +150,18 @@ impl MirrorFile {
         }
         self.limit_growth()?;
         self.execute("BEGIN IMMEDIATE")?;
-        let mut update = Update::new(&self.definition, &self.connection, &mut self.counts);
+        let mut update = Update::new(&self.definition, &self.connection, &self.slots, &mut self.counts);
         for (source, range) in ranges {
             update.replace_range(source, &range)?;
         }
-        update.delete_obsolete_rows()?;
-        let changed_tables = mem::take(&mut update.changed_tables);
-        let differing_source = update.differing_source;
+        let (changed, differing_source) = update.finish()?;
         if progress.is_built {
             self.update_statistics()?;
         }
-        let saved = [serde_json::to_string(progress)?, serde_json::to_string(&self.counts)?];
-        self.connection
-            .prepare_cached("UPDATE throng_progress SET progress = ?, counts = ?")?
-            .execute(saved)?;
+        save_progress(&self.connection, progress, &self.counts)?;
         self.execute("COMMIT")?;
         self.limit_log()?;
-        Ok(Written { changed_tables, differing_source, summary: self.summary()? })
-    }
-
-    pub(crate) fn summary(&self) -> Result<Summary, FileError> {
-        let Counts { sources, tables } = &self.counts;
-        let broken = sources.iter().position(|count| count.unreadable > count.readable);
-        let mut problem = None;
-        if let Some(source) = broken.or_else(|| sources.iter().position(|count| count.unreadable > 0)) {
-            let sql = "SELECT problem FROM throng_values INDEXED BY throng_problems WHERE source = ? \
-                AND problem NOT NULL";
-            problem = self
-                .connection
-                .prepare_cached(sql)?
-                .query_row([source as i64], |row| row.get(0))
-                .optional()?;
-        }
-        Ok(Summary {
-            rows: tables.iter().map(|count| count.rows.cast_unsigned()).sum(),
-            bytes: (self.number("PRAGMA page_count")? * self.number("PRAGMA page_size")?).cast_unsigned()
-                + self.place.log_bytes(),
-            unreadable: sources.iter().map(|count| count.unreadable.cast_unsigned()).sum(),
-            problem,
-            is_broken: broken.is_some(),
-            statistics_version: self.upkeep.statistics_version,
-        })
+        Ok(Written { changed, differing_source, summary: self.summary()? })
     }
 
     fn execute(&self, sql: &str) -> rusqlite::Result<()> {
@@ -221,15 +170,6 @@ impl MirrorFile {
 
     fn number(&self, sql: &str) -> rusqlite::Result<i64> {
         self.connection.query_row(sql, [], |row| row.get(0))
-    }
-}
-
-impl Counts {
-    fn new(definition: &Definition) -> Counts {
-        Counts {
-            sources: vec![SourceCount::default(); definition.sources.len()],
-            tables: vec![TableCount::default(); definition.schema.tables.len()],
-        }
     }
 }
 
@@ -258,33 +198,43 @@ impl From<io::Error> for FileError {
     }
 }
 
-fn connect(place: &Place) -> Result<Connection, FileError> {
-    let connection = place.connect(OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE)?;
+fn connect(place: &Place, definition: &Definition) -> Result<Connection, FileError> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE;
+    let connection = place.connect(flags, &definition.schema)?;
     connection.execute_batch(SETTINGS)?;
     Ok(connection)
 }
 
-fn read(place: &Place, layout: &str) -> Result<Option<(Connection, Progress, Counts)>, FileError> {
-    let read = || {
-        let connection = connect(place)?;
-        let sql = "SELECT progress, counts FROM throng_progress, throng_layout WHERE layout = ?";
-        let (progress, counts): (String, String) =
-            connection.query_row(sql, [layout], |row| row.try_into())?;
-        Ok((connection, serde_json::from_str(&progress)?, serde_json::from_str(&counts)?))
+fn adopt(place: &Place, definition: &Definition) -> Result<Option<(Connection, Contents)>, FileError> {
+    let adopt = || {
+        let mut connection = connect(place, definition)?;
+        let transaction = connection.transaction()?;
+        let contents = layout::adopt(&transaction, definition)?;
+        transaction.commit()?;
+        Ok((connection, contents))
     };
-    match read() {
-        Err(FileError::Damaged(_)) => Ok(None),
+    match adopt() {
+        Err(FileError::Damaged(cause)) => {
+            tracing::debug!(mirror = &*definition.name, cause, "replacing the mirror's file");
+            Ok(None)
+        }
         result => result.map(Some),
     }
 }
 
-fn create(place: &Place, definition: &Definition, layout: &str) -> Result<Connection, FileError> {
+fn create(place: &Place, definition: &Definition) -> Result<(Connection, Contents), FileError> {
     place.clear()?;
-    let mut connection = connect(place)?;
+    let mut connection = connect(place, definition)?;
     let transaction = connection.transaction()?;
     transaction.execute_batch(OWN_TABLES)?;
-    transaction.execute("INSERT INTO throng_layout VALUES (?)", [layout])?;
-    transaction.execute_batch(&definition.schema.sql)?;
+    transaction.execute_batch(gaps::TABLE)?;
+    let contents = layout::create(&transaction, definition)?;
     transaction.commit()?;
-    Ok(connection)
+    Ok((connection, contents))
+}
+
+fn save_progress(connection: &Connection, progress: &Progress, counts: &Counts) -> Result<(), FileError> {
+    let saved = [serde_json::to_string(progress)?, serde_json::to_string(counts)?];
+    connection.prepare_cached("UPDATE throng_progress SET progress = ?, counts = ?")?.execute(saved)?;
+    Ok(())
 }

@@ -10,12 +10,13 @@ use std::{
 };
 
 use futures_util::future::Either;
+use parking_lot::Mutex;
 use rusqlite::{Connection, OpenFlags};
 use throng_durable::{__private::random_u64, SimulatedDisk};
 use throng_store::__private::{DiskSpace, Folder};
 use tokio::time::{Instant, sleep};
 
-use crate::{builder::Definition, schema::configure};
+use crate::{connection::configure, definition::Definition, schema::Schema};
 
 /// The last transaction of a killed follower keeps the lock until it ends.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,6 +34,8 @@ pub(crate) struct Place {
     /// The path of the file, or the URI of a database in memory.
     pub(crate) path: PathBuf,
     folder: Option<Folder>,
+    /// It stays open as long as any connection, because closing it would release SQLite's locks too.
+    raw: Mutex<Option<Arc<File>>>,
 }
 
 impl Location {
@@ -57,14 +60,13 @@ impl Location {
 
     /// In memory, each call gives another database.
     pub(crate) fn place(&self, name: &str) -> Place {
-        match self {
-            Location::Memory => {
-                Place { path: format!("file:/{name}-{}?vfs=memdb", random_u64()).into(), folder: None }
-            }
+        let (path, folder) = match self {
+            Location::Memory => (format!("file:/{name}-{}?vfs=memdb", random_u64()).into(), None),
             Location::Folder { folder, .. } => {
-                Place { path: folder.path_of(&format!("{name}.sqlite")), folder: Some(folder.clone()) }
+                (folder.path_of(&format!("{name}.sqlite")), Some(folder.clone()))
             }
-        }
+        };
+        Place { path, folder, raw: Mutex::default() }
     }
 }
 
@@ -92,11 +94,21 @@ impl Place {
         }
     }
 
-    pub(crate) fn connect(&self, flags: OpenFlags) -> rusqlite::Result<Connection> {
+    pub(crate) fn connect(&self, flags: OpenFlags, schema: &Schema) -> rusqlite::Result<Connection> {
         let flags = flags | OpenFlags::SQLITE_OPEN_URI | OpenFlags::SQLITE_OPEN_NO_MUTEX;
         let connection = Connection::open_with_flags(&self.path, flags)?;
-        configure(&connection)?;
+        configure(&connection, &schema.extensions)?;
         Ok(connection)
+    }
+
+    /// The bytes of the file, past SQLite.
+    pub(super) fn raw_file(&self) -> io::Result<Arc<File>> {
+        match &mut *self.raw.lock() {
+            Some(file) => Ok(file.clone()),
+            closed => {
+                Ok(closed.insert(Arc::new(File::options().read(true).write(true).open(&self.path)?)).clone())
+            }
+        }
     }
 
     /// Replaces the files by an empty file that only this user can read. SQLite gives its log the same mode.
@@ -104,6 +116,7 @@ impl Place {
         if self.is_memory() {
             return Ok(());
         }
+        *self.raw.lock() = None;
         for suffix in SUFFIXES {
             match fs::remove_file(self.path_with(suffix)) {
                 Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),

@@ -1,14 +1,26 @@
 //! Replaces the rows of states and items, within one transaction (U83). Equal rows stay.
 
-use std::{collections::BTreeSet, mem, ops::Bound};
+use std::{collections::BTreeSet, mem};
 
 use rusqlite::{Connection, ErrorCode, params_from_iter};
 use throng_durable::__private::{FollowedRange, FollowedValue};
 use throng_runtime::__private::warn_limited;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Counts, FileError};
-use crate::{builder::Definition, rows::Row, value::to_sql};
+use super::{
+    FileError,
+    counts::Counts,
+    gaps,
+    known::{Known, RowId},
+    layout::Slots,
+};
+use crate::{
+    cell::{Cell, Forms},
+    column::ColumnKind,
+    definition::Definition,
+    lexer::quoted,
+    rows::{Extent, Gap, Row},
+};
 
 const KNOWN: &str =
     "SELECT key, hash, rows, problem FROM throng_values WHERE source = ? AND key >= ? AND key < ?
@@ -18,41 +30,30 @@ const OBSOLETE_ROWS_MAX: usize = 100_000;
 pub(super) struct Update<'a> {
     definition: &'a Definition,
     connection: &'a Connection,
+    slots: &'a Slots,
     counts: &'a mut Counts,
     /// They are deleted together and in order, because FTS5 writes a segment whenever the rowids descend.
     obsolete: Vec<RowId>,
-    pub(super) changed_tables: Vec<bool>,
-    pub(super) differing_source: Option<usize>,
-}
-
-/// What the file has of one state or item.
-#[derive(Default, PartialEq)]
-struct Known {
-    hash: i64,
-    rows: BTreeSet<RowId>,
-    problem: Option<String>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct RowId {
-    table: usize,
-    hash: u64,
-    rowid: i64,
+    changed: BTreeSet<Extent>,
+    differing_source: Option<usize>,
 }
 
 impl<'a> Update<'a> {
     pub(super) fn new(
         definition: &'a Definition,
         connection: &'a Connection,
+        slots: &'a Slots,
         counts: &'a mut Counts,
     ) -> Update<'a> {
-        let changed_tables = vec![false; counts.tables.len()];
+        assert!(!connection.is_autocommit(), "rows and progress change in one transaction");
+        let changed = BTreeSet::new();
         Update {
             definition,
             connection,
+            slots,
             counts,
             obsolete: Vec::new(),
-            changed_tables,
+            changed,
             differing_source: None,
         }
     }
@@ -60,7 +61,7 @@ impl<'a> Update<'a> {
     /// Merges the values with what the file has in their range.
     pub(super) fn replace_range(&mut self, source: usize, range: &FollowedRange) -> Result<(), FileError> {
         let mut values = range.values.iter().peekable();
-        let (mut start, end) = half_open(range);
+        let (mut start, end) = range.half_open();
         while start < end {
             let page = self.read_known(source, &start, &end)?;
             start = page.last().map_or_else(|| end.clone(), |(key, _)| successor(key));
@@ -83,25 +84,43 @@ impl<'a> Update<'a> {
         Ok(())
     }
 
-    pub(super) fn delete_obsolete_rows(&mut self) -> Result<(), FileError> {
+    /// Returns what has changed, and a source whose function has given other rows for an unchanged value.
+    pub(super) fn finish(mut self) -> Result<(BTreeSet<Extent>, Option<usize>), FileError> {
+        self.delete_obsolete_rows()?;
+        Ok((self.changed, self.differing_source))
+    }
+
+    fn delete_obsolete_rows(&mut self) -> Result<(), FileError> {
         self.obsolete.sort_unstable_by_key(|row| (row.table, row.rowid));
-        for RowId { table, rowid, .. } in mem::take(&mut self.obsolete) {
-            let missing = || FileError::Damaged("a row is missing".to_owned());
-            let sql = &self.definition.schema.tables.get(table).ok_or_else(missing)?.delete;
-            if self.connection.prepare_cached(sql)?.execute([rowid])? != 1 {
-                return Err(missing());
+        for row in mem::take(&mut self.obsolete) {
+            let extent = Extent { table: Some(row.table), tenant: self.tenant_of(row)? };
+            let sql = &self.definition.schema.tables[row.table].delete;
+            if self.connection.prepare_cached(sql)?.execute([row.rowid])? != 1 {
+                return Err(FileError::Damaged("a row is missing".to_owned()));
             }
-            self.count_row(table, -1);
+            self.count_row(row.table, -1);
+            self.changed.insert(extent);
         }
         Ok(())
     }
 
+    fn tenant_of(&self, RowId { table, rowid, .. }: RowId) -> rusqlite::Result<Option<String>> {
+        let table = &self.definition.schema.tables[table];
+        let Some(column) = table.tenant else { return Ok(None) };
+        let sql =
+            format!("SELECT {} FROM \"{}\" WHERE rowid = ?", quoted(&table.columns[column].name), table.name);
+        let cell =
+            self.connection.prepare_cached(&sql)?.query_row([rowid], |row| row.get_ref(0).map(Cell::from))?;
+        Ok(Some(table.tenant_token(&cell)))
+    }
+
     fn read_known(&self, source: usize, start: &[u8], end: &[u8]) -> rusqlite::Result<Vec<(Vec<u8>, Known)>> {
         let read = |row: &rusqlite::Row<'_>| {
-            let rows = RowId::decode_all(row.get_ref(2)?.as_blob()?);
+            let rows = RowId::decode_all(row.get_ref(2)?.as_blob()?, self.slots);
             Ok((row.get(0)?, Known { hash: row.get(1)?, rows, problem: row.get(3)? }))
         };
-        self.connection.prepare_cached(KNOWN)?.query_map((source as i64, start, end), read)?.collect()
+        let slot = self.slots.sources[source] as i64;
+        self.connection.prepare_cached(KNOWN)?.query_map((slot, start, end), read)?.collect()
     }
 
     fn replace(
@@ -111,17 +130,21 @@ impl<'a> Update<'a> {
         before: Option<Known>,
     ) -> Result<(), FileError> {
         let Definition { name, schema, sources, .. } = self.definition;
+        let slot = self.slots.sources[source];
         let mut unused = before.as_ref().map(|known| known.rows.clone()).unwrap_or_default();
         let mut after = Known { hash: xxh3_64(value.bytes()).cast_signed(), ..Known::default() };
-        let refusal = match sources[source].rows(schema, value) {
-            Ok(rows) => self.keep_or_insert(&rows, &mut unused, &mut after.rows)?,
-            Err(cause) => Some(cause),
+        let gap = match sources[source].rows(schema, value) {
+            Ok(rows) => self.keep_or_insert(slot, &rows, &mut unused, &mut after.rows)?,
+            Err(gap) => Some(gap),
         };
-        if let Some(cause) = refusal {
+        if let Some(gap) = gap {
             unused.append(&mut after.rows);
-            let problem = format!("{} {}: {cause:.500}", sources[source].followed, value.owner());
+            let problem = sources[source].problem(value, &gap);
             warn_limited(name, "a state or an item has no rows in the mirror", &problem);
             after.problem = Some(problem);
+            self.record_gap(slot, &value.key, &gap, &unused)?;
+        } else if before.as_ref().is_some_and(|known| known.problem.is_some()) {
+            gaps::remove(self.connection, slot, &value.key)?;
         }
         self.obsolete.extend(unused);
         match before {
@@ -130,105 +153,115 @@ impl<'a> Update<'a> {
                 if before.hash == after.hash && before.rows != after.rows {
                     self.differing_source = Some(source);
                 }
-                self.count_value(source, &before, -1);
+                self.count_value(slot, &before, -1);
             }
             None => {}
         }
-        self.count_value(source, &after, 1);
+        self.count_value(slot, &after, 1);
+        let rows = RowId::encode_all(&after.rows, self.slots);
         let mut save = self.connection.prepare_cached("REPLACE INTO throng_values VALUES (?, ?, ?, ?, ?)")?;
-        save.execute((source as i64, &value.key, after.hash, RowId::encode_all(&after.rows), after.problem))?;
+        save.execute((slot as i64, &value.key, after.hash, rows, after.problem))?;
         Ok(())
     }
 
-    /// Returns why a table has refused a row.
+    fn record_gap(
+        &mut self,
+        slot: usize,
+        key: &[u8],
+        gap: &Gap,
+        rows: &BTreeSet<RowId>,
+    ) -> rusqlite::Result<()> {
+        let mut tenants = gaps::tenants(self.connection, slot, key)?;
+        for row in rows {
+            tenants.extend(self.tenant_of(*row)?);
+        }
+        let tables = gap.extents.iter().filter_map(|extent| extent.table);
+        self.counts.sources[slot].tables.extend(tables.map(|table| self.slots.tables[table]));
+        gaps::remove(self.connection, slot, key)?;
+        gaps::insert(self.connection, &self.definition.schema, (slot, key), gap, tenants)
+    }
+
+    /// Returns the gap, if a table has refused a row.
     fn keep_or_insert(
         &mut self,
+        slot: usize,
         rows: &[Row],
         unused: &mut BTreeSet<RowId>,
         used: &mut BTreeSet<RowId>,
-    ) -> Result<Option<String>, FileError> {
+    ) -> Result<Option<Gap>, FileError> {
+        let schema = &self.definition.schema;
         for row in rows {
+            self.learn_from(slot, row);
             let lowest = RowId { table: row.table, hash: row.hash(), rowid: i64::MIN };
             if let Some(&equal) = unused.range(lowest..=RowId { rowid: i64::MAX, ..lowest }).next() {
                 unused.remove(&equal);
                 used.insert(equal);
                 continue;
             }
-            let mut insert =
-                self.connection.prepare_cached(&self.definition.schema.tables[row.table].insert)?;
-            match insert.insert(params_from_iter(row.cells.iter().map(to_sql))) {
+            let mut insert = self.connection.prepare_cached(&schema.tables[row.table].insert)?;
+            match insert.insert(params_from_iter(&row.cells)) {
                 Ok(rowid) => used.insert(RowId { rowid, ..lowest }),
-                Err(error) if is_refusal(&error) && !self.connection.is_autocommit() => {
-                    return Ok(Some(error.to_string()));
+                Err(error) => {
+                    return Ok(Some(Gap::of_refused(rows, schema, refusal_of(error, self.connection)?)));
                 }
-                Err(error) => return Err(error.into()),
             };
             self.count_row(row.table, 1);
+            self.changed.insert(row.extent(schema));
         }
         Ok(None)
     }
 
+    /// Records what only rows tell: the tables of a source, and the forms of a column.
+    fn learn_from(&mut self, slot: usize, row: &Row) {
+        let table = self.slots.tables[row.table];
+        self.counts.sources[slot].tables.insert(table);
+        let columns = &self.definition.schema.tables[row.table].columns;
+        let forms = &mut self.counts.tables[table].forms;
+        forms.resize(columns.len(), Forms::default());
+        for ((column, cell), forms) in columns.iter().zip(&row.cells).zip(forms) {
+            if matches!(column.kind, ColumnKind::Any | ColumnKind::Text) {
+                forms.add(Forms::of(cell));
+            }
+        }
+    }
+
     fn remove(&mut self, source: usize, key: &[u8], known: Known) -> Result<(), FileError> {
+        let slot = self.slots.sources[source];
         self.connection
             .prepare_cached("DELETE FROM throng_values WHERE source = ? AND key = ?")?
-            .execute((source as i64, key))?;
-        self.count_value(source, &known, -1);
+            .execute((slot as i64, key))?;
+        if known.problem.is_some() {
+            gaps::remove(self.connection, slot, key)?;
+        }
+        self.count_value(slot, &known, -1);
         self.obsolete.extend(known.rows);
         Ok(())
     }
 
     fn count_row(&mut self, table: usize, step: i64) {
-        self.counts.tables[table].rows += step;
-        self.counts.tables[table].changes += 1;
-        self.changed_tables[table] = true;
+        let count = &mut self.counts.tables[self.slots.tables[table]];
+        count.rows += step;
+        count.changes += 1;
     }
 
-    fn count_value(&mut self, source: usize, known: &Known, step: i64) {
+    fn count_value(&mut self, slot: usize, known: &Known, step: i64) {
         if known.problem.is_some() {
-            self.counts.sources[source].unreadable += step;
+            self.counts.sources[slot].unreadable += step;
             // The results of all watches have that count.
-            self.changed_tables.fill(true);
+            self.changed.insert(Extent::default());
         } else {
-            self.counts.sources[source].readable += step;
+            self.counts.sources[slot].readable += step;
         }
     }
 }
 
-impl RowId {
-    fn encode_all(rows: &BTreeSet<RowId>) -> Vec<u8> {
-        rows.iter()
-            .flat_map(|row| [row.table as u64, row.hash, row.rowid.cast_unsigned()])
-            .flat_map(u64::to_le_bytes)
-            .collect()
-    }
-
-    fn decode_all(bytes: &[u8]) -> BTreeSet<RowId> {
-        let rows = bytes.as_chunks::<8>().0.as_chunks::<3>().0.iter().map(|row| row.map(u64::from_le_bytes));
-        rows.map(|[table, hash, rowid]| RowId { table: table as usize, hash, rowid: rowid.cast_signed() })
-            .collect()
-    }
-}
-
-/// A constraint, or an expression of the schema, has failed.
-fn is_refusal(error: &rusqlite::Error) -> bool {
-    matches!(
+/// The cause, if a constraint or an expression of the schema has failed. Any other error stays one.
+fn refusal_of(error: rusqlite::Error, connection: &Connection) -> rusqlite::Result<String> {
+    let is_refusal = matches!(
         error.sqlite_error_code(),
         Some(ErrorCode::ConstraintViolation | ErrorCode::TooBig | ErrorCode::Unknown)
-    )
-}
-
-fn half_open(FollowedRange { keys, .. }: &FollowedRange) -> (Vec<u8>, Vec<u8>) {
-    let start = match &keys.start {
-        Bound::Included(key) => key.clone(),
-        Bound::Excluded(key) => successor(key),
-        Bound::Unbounded => Vec::new(),
-    };
-    let end = match &keys.end {
-        Bound::Included(key) => successor(key),
-        Bound::Excluded(key) => key.clone(),
-        Bound::Unbounded => unreachable!("a followed range ends within its `Durable`"),
-    };
-    (start, end)
+    );
+    if is_refusal && !connection.is_autocommit() { Ok(error.to_string()) } else { Err(error) }
 }
 
 fn successor(key: &[u8]) -> Vec<u8> {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, params_from_iter};
 
-use super::{FileError, MirrorFile};
+use super::{FileError, MirrorFile, slack};
 use crate::schema::Table;
 
 /// Queries that overlap keep SQLite from restarting its log. Above this size, the writer waits for them.
@@ -16,6 +16,8 @@ const READER_WAITS_MAX: usize = 50;
 const TRUNCATION_PAUSE: Duration = Duration::from_secs(3);
 /// The pages of a text index that one step of a scrub writes.
 const MERGE_PAGES: i64 = 1_000;
+/// The pages that one step of a scrub reads for their unused bytes.
+const CLEARED_PAGES: u64 = 16_000;
 /// A smaller table has no statistics, so that a plan is still good when the table has grown.
 const ANALYZED_CHANGES_MIN: i64 = 20;
 
@@ -27,6 +29,8 @@ pub(super) struct Upkeep {
     /// The text indexes that the running scrub has to merge. The last is being merged.
     unmerged: Option<Vec<usize>>,
     has_begun_merge: bool,
+    /// The pages whose unused bytes the running scrub has cleared.
+    cleared_pages: u64,
 }
 
 impl MirrorFile {
@@ -44,16 +48,33 @@ impl MirrorFile {
             }
             return Ok(false);
         }
-        let is_truncated = self.truncate_log()?;
-        if is_truncated {
-            self.upkeep.unmerged = None;
+        if !self.truncate_log()? || !self.clear_next_pages()? {
+            return Ok(false);
         }
-        Ok(is_truncated)
+        self.upkeep.unmerged = None;
+        self.upkeep.cleared_pages = 0;
+        Ok(true)
+    }
+
+    /// The log has to be empty, so that the file has the current pages. Returns whether those were the last.
+    fn clear_next_pages(&mut self) -> Result<bool, FileError> {
+        if self.place.is_memory() {
+            return Ok(true);
+        }
+        let count = self.number("PRAGMA page_count")?.cast_unsigned();
+        let page_bytes = self.number("PRAGMA page_size")?.cast_unsigned();
+        let pages = self.upkeep.cleared_pages..count.min(self.upkeep.cleared_pages + CLEARED_PAGES);
+        self.upkeep.cleared_pages = pages.end;
+        slack::clear(&*self.place.raw_file()?, pages, page_bytes, count)?;
+        // A cached page would bring its old bytes back with its next change.
+        self.connection.execute_batch("PRAGMA shrink_memory")?;
+        Ok(self.upkeep.cleared_pages >= count)
     }
 
     /// Without statistics, SQLite may choose an index that is a hundred times as slow.
     pub(super) fn update_statistics(&mut self) -> Result<(), FileError> {
-        for (table, count) in self.definition.schema.tables.iter().zip(&mut self.counts.tables) {
+        for (table, slot) in self.definition.schema.tables.iter().zip(&self.slots.tables) {
+            let count = &mut self.counts.tables[*slot];
             if !table.has_words() && count.changes >= ANALYZED_CHANGES_MIN.max(count.rows / 2) {
                 // The samples would keep erased values.
                 self.connection
@@ -146,8 +167,8 @@ mod tests {
     fn u90_deleted_words_leave_a_large_index_and_one_that_has_shrunk() {
         let schema = Schema::check("CREATE VIRTUAL TABLE words USING fts5 (text)").unwrap();
         let table = &schema.tables[0];
-        let connection = Connection::open_in_memory().unwrap();
-        connection.execute_batch(&schema.sql).unwrap();
+        let connection = schema.scratch().unwrap();
+        connection.execute_batch("COMMIT").unwrap();
         command(&connection, table, "pgsz", Some(64)).unwrap();
         let fill = "INSERT INTO words VALUES ('xsecret'), ('yhidden');
             WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 20000) INSERT INTO words SELECT i FROM n";

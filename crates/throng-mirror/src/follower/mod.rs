@@ -4,6 +4,7 @@
 //! value, whether it comes from the journal or from a comparison.
 
 mod backlog;
+mod batch;
 mod comparisons;
 
 use std::{
@@ -22,7 +23,8 @@ use tokio::{
 
 use self::backlog::Backlog;
 use crate::{
-    file::{Comparison, ComparisonKind, FileError, Location, MirrorFile, Opening, Place, Progress},
+    file::{ComparisonKind, FileError, Location, MirrorFile, Opening, Place, Progress},
+    rows::Extent,
     state::{LAG_MAX, Shared},
 };
 
@@ -32,8 +34,11 @@ const BUSY_INTERVAL: Duration = Duration::from_millis(100);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// Positions are saved this often if no row changes.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-/// A scrub rewrites the text indexes, so the erasures of this time share one.
-const SCRUB_INTERVAL: Duration = Duration::from_secs(20);
+/// A scrub reads the file and rewrites its text indexes. So the pause after one grows with the file, and the
+/// erasures of that time share the next.
+const SCRUBBED_BYTES_PER_SECOND: u64 = 50_000;
+const SCRUB_INTERVAL_MIN: Duration = Duration::from_secs(20);
+const SCRUB_INTERVAL_MAX: Duration = Duration::from_hours(1);
 const STORE_RETRY_PAUSE: Duration = Duration::from_millis(250);
 const FILE_RETRY_PAUSE: Duration = Duration::from_secs(1);
 
@@ -48,8 +53,9 @@ struct Follower<'a> {
     fresh: Option<(u64, Instant)>,
     /// The time of the next step of the comparison, or of the next comparison.
     comparison_due: Instant,
-    /// Whether the comparison was begun before this follower.
-    has_resumed: bool,
+    /// Since when queries wait for the running comparison.
+    comparison_began: Instant,
+    has_made_ready: bool,
     scrub_due: Instant,
     is_scrubbing: bool,
     /// Whether an erasure has come after the first step of the running scrub.
@@ -111,25 +117,20 @@ impl<'a> Follower<'a> {
             progress,
             fresh: None,
             comparison_due: Instant::now(),
-            has_resumed: true,
+            comparison_began: Instant::now(),
+            has_made_ready: false,
             scrub_due: Instant::now(),
             is_scrubbing: false,
             needs_another_scrub: false,
         };
-        let versions = std::mem::replace(&mut follower.progress.versions, shared.definition.versions());
-        if !versions.is_empty() && versions != follower.progress.versions {
-            follower.require_comparison("a version has changed");
-        } else if follower.comparison_kind() != Some(ComparisonKind::Required) {
-            follower.begin_comparison(ComparisonKind::AfterStart);
-        }
+        follower.compare_if_changed().await;
         let summary = follower.with_file(|file| file.summary()).await?;
         shared.state.modify(|state| {
             state.place = Some(place.clone());
-            state.summary = summary;
+            state.summary = Arc::new(summary);
             state.is_built = follower.progress.is_built;
-            for version in &mut state.table_versions {
-                *version += 1;
-            }
+            state.versions.advance([Extent::default()]);
+            state.start_progress_at = state.start_progress_at.map(|_| Instant::now());
         });
         Ok(follower)
     }
@@ -140,7 +141,8 @@ impl<'a> Follower<'a> {
             match self.step().await {
                 Ok(has_changed) => {
                     failing_since = None;
-                    self.publish(readiness);
+                    self.report_readiness(readiness).await?;
+                    self.publish();
                     self.pause(has_changed).await;
                 }
                 Err(Failure::File(error)) => return Err(error),
@@ -165,12 +167,13 @@ impl<'a> Follower<'a> {
             return Err(FileError::Damaged("a query has found that".to_owned()).into());
         }
         if self.backlog.fill(self.shared).await? {
+            self.progress.has_missed_erasures |= self.shared.state.borrow().summary.rows > 0;
             self.require_comparison("the store's journal lacks changes since the mirror's last read");
         }
         if self.shared.wants_comparison.swap(false, SeqCst) {
             self.begin_comparison(self.comparison_kind().unwrap_or(ComparisonKind::Routine));
         }
-        let ranges = self.backlog.take_batch(&self.shared.definition).await?;
+        let ranges = batch::take(&mut self.backlog, self.shared).await?;
         if let Some(round) = self.backlog.finish_round() {
             self.progress.positions = round.positions;
             self.fresh = round.end.or(self.fresh);
@@ -197,10 +200,8 @@ impl<'a> Follower<'a> {
         }
         // The end of the step wakes the queries.
         self.shared.state.modify_if(|state| {
-            state.summary = written.summary;
-            for (version, has_changed) in state.table_versions.iter_mut().zip(written.changed_tables) {
-                *version += u64::from(has_changed);
-            }
+            state.summary = Arc::new(written.summary);
+            state.versions.advance(written.changed);
             false
         });
         Ok(())
@@ -216,28 +217,56 @@ impl<'a> Follower<'a> {
             return Ok(());
         }
         self.is_scrubbing = !self.with_file(MirrorFile::scrub).await?;
-        self.scrub_due = Instant::now() + if self.is_scrubbing { BUSY_INTERVAL } else { SCRUB_INTERVAL };
+        let interval = scrub_interval(self.shared.state.borrow().summary.bytes);
+        self.scrub_due = Instant::now() + if self.is_scrubbing { BUSY_INTERVAL } else { interval };
         if !self.is_scrubbing {
             self.progress.has_erased = std::mem::take(&mut self.needs_another_scrub);
         }
         Ok(())
     }
 
-    fn publish(&self, readiness: &ReadinessCheck) {
+    /// The request and the time up to which the rows are complete.
+    fn caught_up(&self) -> Option<(u64, Instant)> {
+        if self.comparison_kind() == Some(ComparisonKind::Required) { None } else { self.fresh }
+    }
+
+    /// A program whose row function has a mistake must not replace the nodes that work (U85).
+    async fn report_readiness(&mut self, readiness: &ReadinessCheck) -> Result<(), FileError> {
+        if self.has_made_ready || self.caught_up().is_none() {
+            return Ok(());
+        }
+        match self.with_file(MirrorFile::mistake).await? {
+            Some(problem) => {
+                let subject = &self.shared.definition.name;
+                warn_limited(
+                    subject,
+                    "the node is not ready: a row function does not fit its table",
+                    &problem,
+                );
+            }
+            None => {
+                readiness.set_ready(true);
+                self.has_made_ready = true;
+            }
+        }
+        Ok(())
+    }
+
+    fn publish(&self) {
         self.shared.state.modify(|state| {
             state.failure = None;
             state.waiting_keys = self.backlog.len();
             state.compared = self.progress.comparison.as_ref().map(|comparison| comparison.compared);
-            state.is_built = self.progress.is_built;
             state.is_complete = false;
-            if let Some((request, time)) = self.fresh
-                && !self.progress.comparison.as_ref().is_some_and(Comparison::is_awaited)
-            {
-                assert!(state.is_built, "a new file has a gap, which requires a comparison");
+            state.start_progress_at = state.start_progress_at.map(|_| Instant::now());
+            if let Some((request, time)) = self.caught_up() {
+                assert!(self.progress.is_built, "a new file has a gap, which requires a comparison");
+                assert!(request >= state.answered, "requests are answered in their order");
+                state.is_built = true;
                 state.is_complete = true;
                 state.answered = request;
                 state.fresh_at = Some(time);
-                readiness.set_ready(true);
+                state.start_progress_at = None;
             }
         });
     }
@@ -272,6 +301,23 @@ fn report(shared: &Shared, failure: String) {
     shared.state.modify(|state| state.failure = Some(failure));
 }
 
+fn scrub_interval(file_bytes: u64) -> Duration {
+    Duration::from_secs(file_bytes / SCRUBBED_BYTES_PER_SECOND).clamp(SCRUB_INTERVAL_MIN, SCRUB_INTERVAL_MAX)
+}
+
 fn bytes_of(range: &FollowedRange) -> usize {
     range.values.iter().map(|value| value.key.len() + value.bytes().len()).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn u90_scrubs_rewrite_at_most_180_megabytes_or_one_file_an_hour() {
+        for bytes in [100_000, 1 << 20, 54 << 20, 179_000_000, 5 << 30] {
+            let interval = scrub_interval(bytes).as_secs();
+            assert!(interval <= 3_600 && bytes * 3_600 / interval <= bytes.max(190_000_000), "{bytes}");
+        }
+    }
 }

@@ -10,6 +10,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use rusqlite::OpenFlags;
 use throng_runtime::NodeClock;
 use tokio::{
     sync::oneshot,
@@ -17,14 +18,21 @@ use tokio::{
 };
 
 use super::{
-    Request, ResultSet,
-    reader::{CHECKED_STEPS, ReadError, Reader},
+    limits::{Clock, Limits},
+    reader::{RawRows, ReadError, Reader},
+    request::Job,
+    times::QueryTimes,
 };
-use crate::{file::Place, schema::Schema, status::QueryTimes};
+use crate::{
+    file::{FoundGap, Place},
+    schema::Schema,
+};
 
 const WAITING_MAX: usize = 10_000;
-/// In memory, a query is limited as if SQLite took this many steps a second (U92).
-const STEPS_PER_SECOND: u32 = 10_000_000;
+/// A query may write this multiple of its `bytes_max` to temporary files, or twice the mirror's size.
+const TEMPORARY_PER_RESULT_BYTE: u64 = 16;
+
+type Outcome = Result<(RawRows, Option<FoundGap>), ReadError>;
 
 pub(super) struct Pool {
     schema: Arc<Schema>,
@@ -34,27 +42,26 @@ pub(super) struct Pool {
     queue: Mutex<Queue>,
 }
 
-/// A file, and the version of its statistics.
-#[derive(Clone)]
-pub(super) struct Target {
-    pub(super) place: Arc<Place>,
-    pub(super) statistics_version: u64,
-}
-
 #[derive(Default)]
 struct Queue {
     waiting: VecDeque<Task>,
     threads: usize,
-    idle: Vec<(Target, Reader)>,
+    idle: Vec<IdleReader>,
+}
+
+struct IdleReader {
+    reader: Reader,
+    place: Arc<Place>,
+    statistics_version: u64,
 }
 
 struct Task {
-    request: Request,
-    target: Target,
+    job: Job,
+    place: Arc<Place>,
     /// The query is interrupted when the caller drops this.
     caller: Weak<()>,
     queued_at: Instant,
-    result: oneshot::Sender<Result<ResultSet, ReadError>>,
+    result: oneshot::Sender<Outcome>,
 }
 
 impl Pool {
@@ -73,21 +80,12 @@ impl Pool {
         })
     }
 
-    pub(super) async fn run(
-        self: &Arc<Self>,
-        request: &Request,
-        target: &Target,
-    ) -> Result<ResultSet, ReadError> {
+    pub(super) async fn run(self: &Arc<Self>, job: Job, place: Arc<Place>) -> Outcome {
+        let limit = job.request.timeout();
         let caller = Arc::new(());
         let (result, answer) = oneshot::channel();
-        self.submit(Task {
-            request: request.clone(),
-            target: target.clone(),
-            caller: Arc::downgrade(&caller),
-            queued_at: Instant::now(),
-            result,
-        })?;
-        match timeout(request.timeout, answer).await {
+        self.submit(Task { job, place, caller: Arc::downgrade(&caller), queued_at: Instant::now(), result })?;
+        match timeout(limit, answer).await {
             Ok(Ok(result)) => result,
             _ => Err(ReadError::TimedOut),
         }
@@ -98,7 +96,7 @@ impl Pool {
     }
 
     fn submit(self: &Arc<Self>, task: Task) -> Result<(), ReadError> {
-        let place = task.target.place.clone();
+        let place = task.place.clone();
         let mut queue = self.queue.lock();
         if queue.waiting.len() >= WAITING_MAX {
             return Err(ReadError::Failed(format!("it is overloaded: {WAITING_MAX} queries are waiting")));
@@ -129,8 +127,10 @@ impl Pool {
     fn next_task(&self) -> Option<Task> {
         let mut queue = self.queue.lock();
         while queue.waiting.pop_front_if(|task| task.caller.strong_count() == 0).is_some() {}
-        let is_overloaded =
-            queue.waiting.front().is_some_and(|task| task.queued_at.elapsed() > task.request.timeout / 2);
+        let is_overloaded = queue
+            .waiting
+            .front()
+            .is_some_and(|task| task.queued_at.elapsed() > task.job.request.timeout() / 2);
         let task = if is_overloaded { queue.waiting.pop_back() } else { queue.waiting.pop_front() };
         if task.is_none() {
             queue.threads -= 1;
@@ -138,42 +138,52 @@ impl Pool {
         task
     }
 
-    fn read(&self, task: &Task) -> Result<ResultSet, ReadError> {
-        let mut reader = match self.take_idle(&task.target) {
-            Some(reader) => reader,
-            None if task.target.place.is_missing() => return Err(ReadError::Damaged),
-            None => Reader::open(&self.schema, &task.target.place, &self.clock)?,
+    fn read(&self, task: &Task) -> Outcome {
+        let Task { job, place, .. } = task;
+        let mut idle = match self.take_idle(task) {
+            Some(idle) => idle,
+            None if place.is_missing() => return Err(ReadError::Damaged),
+            None => IdleReader {
+                reader: self.open_reader(task)?,
+                place: place.clone(),
+                statistics_version: job.summary.statistics_version,
+            },
         };
         let began = Instant::now();
-        let result = reader.read(&task.request, task.should_stop());
-        if task.request.is_timed {
-            self.times.record(&task.request.sql, began.elapsed(), reader.scanned);
+        let result = idle.reader.read(job, task.limits());
+        if job.request.is_timed {
+            self.times.record(&job.request.sql, began.elapsed(), idle.reader.scanned);
         }
-        self.queue.lock().idle.push((task.target.clone(), reader));
+        if idle.reader.is_reusable() {
+            self.queue.lock().idle.push(idle);
+        }
         result
     }
 
-    fn take_idle(&self, wanted: &Target) -> Option<Reader> {
+    fn open_reader(&self, task: &Task) -> Result<Reader, ReadError> {
+        let connection = task.place.connect(OpenFlags::SQLITE_OPEN_READ_ONLY, &self.schema)?;
+        Reader::new(&self.schema, connection, &task.job.access, &self.clock)
+    }
+
+    fn take_idle(&self, Task { job, place, .. }: &Task) -> Option<IdleReader> {
         let mut queue = self.queue.lock();
-        queue.idle.retain(|(target, _)| {
-            Arc::ptr_eq(&target.place, &wanted.place)
-                && target.statistics_version >= wanted.statistics_version
+        queue.idle.retain(|idle| {
+            Arc::ptr_eq(&idle.place, place) && idle.statistics_version >= job.summary.statistics_version
         });
-        queue.idle.pop().map(|(_, reader)| reader)
+        let index = queue.idle.iter().rposition(|idle| idle.reader.serves(&job.access))?;
+        Some(queue.idle.remove(index))
     }
 }
 
 impl Task {
-    fn should_stop(&self) -> impl FnMut() -> bool + Send + use<> {
-        let caller = self.caller.clone();
-        let is_memory = self.target.place.is_memory();
-        let queued_at = self.queued_at;
-        let limit = self.request.timeout;
-        let mut simulated = Duration::ZERO;
-        move || {
-            simulated += Duration::from_secs(CHECKED_STEPS.into()) / STEPS_PER_SECOND;
-            let elapsed = if is_memory { simulated } else { queued_at.elapsed() };
-            elapsed > limit || caller.strong_count() == 0
-        }
+    fn limits(&self) -> Limits {
+        let Job { request, summary, .. } = &self.job;
+        let clock = if self.place.is_memory() {
+            Clock::Simulated(Duration::ZERO)
+        } else {
+            Clock::Since(self.queued_at)
+        };
+        let temporary_bytes_max = (request.bytes_max as u64).saturating_mul(TEMPORARY_PER_RESULT_BYTE);
+        Limits::new(self.caller.clone(), request.timeout(), clock, temporary_bytes_max.max(2 * summary.bytes))
     }
 }

@@ -4,46 +4,52 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rusqlite::{
-    Connection, ErrorCode, OpenFlags, Statement, StatementStatus,
+    CachedStatement, Connection, ErrorCode, Statement, StatementStatus,
     hooks::{AuthAction, AuthContext, Authorization},
     limits::Limit,
 };
-use serde_json::Value;
 use throng_runtime::NodeClock;
 
 use super::{
-    Request,
     clock::use_clock,
-    text::{has_prefix_of_stems, has_raw_search},
+    limits::{CHECKED_STEPS, Exceeded, Limits},
+    request::{Access, Gaps, Job},
+    tenant::CurrentTenant,
 };
 use crate::{
-    file::Place,
-    schema::{ColumnKind, Schema, describe},
-    value::{from_sql, spread, to_cell, to_sql},
+    cell::Cell,
+    column::ColumnKind,
+    connection::describe,
+    file::{FoundGap, find_gap},
+    schema::Schema,
 };
 
-/// The steps of SQLite between two looks at the limits.
-pub(super) const CHECKED_STEPS: u16 = 1_000;
 const VALUE_BYTES_MAX: i32 = 64 << 20;
 const READ_ONLY: &str = "a mirror takes only one SELECT; change data by a call to its process";
-const RAW_SEARCH: &str = "pass the text of a search through `search_words(?)` or `search_prefix(?)`";
 
-/// The rows of a query, whose cells are null, numbers or texts.
+/// The result of a query, before it has the user's types.
 #[derive(Debug, PartialEq)]
-pub struct ResultSet {
-    /// The names of the columns.
-    pub columns: Vec<String>,
-    /// The rows.
-    pub rows: Vec<Vec<Value>>,
-    /// As in [`SqlRows`](crate::SqlRows).
-    pub unreadable: u64,
+pub(crate) struct RawRows {
+    pub(crate) columns: Vec<ResultColumn>,
+    pub(crate) rows: Vec<Vec<Cell>>,
+    pub(crate) total: u64,
+    pub(crate) unreadable: u64,
+}
+
+#[derive(Debug, PartialEq)]
+pub(crate) struct ResultColumn {
+    pub(crate) name: String,
+    /// It is `Any` for an expression.
+    pub(crate) kind: ColumnKind,
 }
 
 pub(super) struct Reader {
     schema: Arc<Schema>,
     connection: Connection,
-    /// Why the authorizer has refused the last statement.
-    refusal: Arc<Mutex<Option<String>>>,
+    /// It is set if the connection is limited to one tenant at a time.
+    tenant: Option<CurrentTenant>,
+    /// Why the authorizer or a limit has stopped the last statement.
+    refusal: Arc<Mutex<Option<ReadError>>>,
     /// The rows that the last query has read without an index.
     pub(super) scanned: u64,
 }
@@ -56,8 +62,16 @@ pub(super) enum ReadError {
 }
 
 impl Reader {
-    pub(super) fn open(schema: &Arc<Schema>, place: &Place, clock: &NodeClock) -> Result<Reader, ReadError> {
-        let mut connection = place.connect(OpenFlags::SQLITE_OPEN_READ_ONLY)?;
+    pub(super) fn new(
+        schema: &Arc<Schema>,
+        mut connection: Connection,
+        access: &Access,
+        clock: &NodeClock,
+    ) -> Result<Reader, ReadError> {
+        let tenant = match access {
+            Access::Tenant(_) => Some(CurrentTenant::limit(&connection, schema)?),
+            Access::All => None,
+        };
         connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -8192")?;
         connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, VALUE_BYTES_MAX)?;
         if clock.is_virtual() {
@@ -70,47 +84,161 @@ impl Reader {
             let Some(reason) = refusal_of(&checked_schema, context.action) else {
                 return Authorization::Allow;
             };
-            *last_refusal.lock() = Some(reason);
+            *last_refusal.lock() = Some(ReadError::Invalid(reason));
             Authorization::Deny
         }))?;
-        Ok(Reader { schema: schema.clone(), connection, refusal, scanned: 0 })
+        Ok(Reader { schema: schema.clone(), connection, tenant, refusal, scanned: 0 })
     }
 
+    /// Whether it can run a query with this access now.
+    pub(super) fn serves(&self, access: &Access) -> bool {
+        self.tenant.is_some() == matches!(access, Access::Tenant(_))
+    }
+
+    /// Whether its last transaction has ended.
+    pub(super) fn is_reusable(&self) -> bool {
+        self.connection.is_autocommit()
+    }
+
+    /// Compiles a query without running it.
+    pub(super) fn describe(&self, sql: &str) -> Result<Vec<ResultColumn>, ReadError> {
+        let columns = self.prepare(sql).map(|statement| self.columns_of(&statement));
+        self.with_refusal(columns)
+    }
+
+    /// The rows, their total and the gap are of one moment.
     pub(super) fn read(
         &mut self,
-        request: &Request,
-        should_stop: impl FnMut() -> bool + Send + 'static,
-    ) -> Result<ResultSet, ReadError> {
-        self.connection.progress_handler(CHECKED_STEPS.into(), Some(should_stop))?;
-        let result = self.try_read(request);
-        let refusal = self.refusal.lock().take();
-        result.map_err(|error| refusal.map_or(error, ReadError::Invalid))
+        job: &Job,
+        limits: Limits,
+    ) -> Result<(RawRows, Option<FoundGap>), ReadError> {
+        assert!(self.serves(&job.access), "a tenant's query runs only on a limited connection");
+        if let (Some(current), Access::Tenant(tenant)) = (&self.tenant, &job.access) {
+            current.set(tenant.clone());
+        }
+        self.connection.prepare_cached("BEGIN")?.execute([])?;
+        let result = self.read_in_transaction(job, limits);
+        self.connection.progress_handler(0, None::<fn() -> bool>)?;
+        if !self.connection.is_autocommit() {
+            self.connection.prepare_cached("ROLLBACK")?.execute([])?;
+        }
+        self.with_refusal(result)
     }
 
-    fn try_read(&mut self, request: &Request) -> Result<ResultSet, ReadError> {
-        let mut statement = self.connection.prepare_cached(&request.sql)?;
+    fn read_in_transaction(
+        &mut self,
+        job: &Job,
+        limits: Limits,
+    ) -> Result<(RawRows, Option<FoundGap>), ReadError> {
+        let Job { request, bound, interest, summary, .. } = job;
+        let mut gap = None;
+        if request.gaps != Gaps::Allowed {
+            gap = find_gap(
+                &self.connection,
+                &self.schema,
+                summary,
+                &interest.tables,
+                interest.tenant.as_deref(),
+            )?;
+        }
+        self.enforce(limits)?;
+        let mut statement = self.prepare(&bound.sql)?;
+        let rows = self.read_rows(&mut statement, job);
+        let scans = [StatementStatus::FullscanStep, StatementStatus::AutoIndex];
+        let scanned = scans.map(|status| u64::from(statement.reset_status(status).cast_unsigned()));
+        let columns = self.columns_of(&statement);
+        drop(statement);
+        self.scanned = scanned.into_iter().sum();
+        let rows = rows?;
+        let mut total = rows.len() as u64;
+        if let Some(count) = &bound.count
+            && let [Cell::Integer(all)] = self.read_rows(&mut *self.prepare(count)?, job)?.concat()[..]
+        {
+            total = all.cast_unsigned();
+        }
+        Ok((RawRows { columns, rows, total, unreadable: summary.unreadable }, gap))
+    }
+
+    fn enforce(&mut self, mut limits: Limits) -> rusqlite::Result<()> {
+        let refusal = self.refusal.clone();
+        let should_stop = move || {
+            let Err(exceeded) = limits.check() else { return false };
+            *refusal.lock() = Some(exceeded.into());
+            true
+        };
+        self.connection.progress_handler(CHECKED_STEPS.into(), Some(should_stop))
+    }
+
+    fn prepare(&self, sql: &str) -> Result<CachedStatement<'_>, ReadError> {
+        let statement = self.connection.prepare_cached(sql)?;
         if statement.column_count() == 0 || !statement.readonly() {
             return Err(ReadError::Invalid(READ_ONLY.to_owned()));
         }
-        if statement.get_status(StatementStatus::Run) == 0 && has_raw_search(&self.schema, &request.sql) {
-            return Err(ReadError::Invalid(RAW_SEARCH.to_owned()));
+        Ok(statement)
+    }
+
+    fn columns_of(&self, statement: &Statement<'_>) -> Vec<ResultColumn> {
+        let describe = |column: rusqlite::Column<'_>| ResultColumn {
+            // An expression without an alias is named by its text, to which a collation may have been added.
+            name: column.name().split(" COLLATE throng_").next().unwrap_or_default().to_owned(),
+            kind: self.schema.kind_of(column.decl_type()),
+        };
+        statement.columns().map(describe).collect()
+    }
+
+    fn read_rows(&self, statement: &mut Statement<'_>, job: &Job) -> Result<Vec<Vec<Cell>>, ReadError> {
+        for (index, cell) in job.bound.cells.iter().enumerate().take(statement.parameter_count()) {
+            statement.raw_bind_parameter(index + 1, cell)?;
         }
-        if has_prefix_of_stems(&self.schema, &request.sql) {
-            let cause = "`search_prefix` would miss words in a table with `porter`; use `search_words`";
-            return Err(ReadError::Invalid(cause.to_owned()));
+        let bytes_max = job.request.bytes_max;
+        let columns = statement.column_count();
+        let mut found = statement.raw_query();
+        let mut rows = Vec::new();
+        let mut bytes = 0;
+        while rows.len() < job.request.rows_max
+            && let Some(row) = found.next().map_err(|error| self.without_values(error.into()))?
+        {
+            let mut cells = Vec::with_capacity(columns);
+            for column in 0..columns {
+                let cell = Cell::from(row.get_ref(column)?);
+                bytes += size_of::<Cell>() + cell.as_text().map_or(0, str::len);
+                if bytes > bytes_max {
+                    let cause = format!("the result exceeds `bytes_max`, {bytes_max} bytes; add a LIMIT");
+                    return Err(ReadError::Invalid(cause));
+                }
+                cells.push(cell);
+            }
+            rows.push(cells);
         }
-        for (index, cell) in parameters(&statement, request).map_err(ReadError::Invalid)?.iter().enumerate() {
-            statement.raw_bind_parameter(index + 1, to_sql(cell))?;
+        Ok(rows)
+    }
+
+    /// SQLite may try a condition on another tenant's row first, and some of its errors quote the value.
+    fn without_values(&self, error: ReadError) -> ReadError {
+        match error {
+            ReadError::Invalid(cause) if self.tenant.is_some() => {
+                ReadError::Invalid(cause.split(['\'', '"']).next().unwrap_or_default().to_owned())
+            }
+            error => error,
         }
-        let rows = read_rows(&mut statement, request.bytes_max);
-        let scans = [StatementStatus::FullscanStep, StatementStatus::AutoIndex];
-        self.scanned =
-            scans.into_iter().map(|status| u64::from(statement.reset_status(status).cast_unsigned())).sum();
-        Ok(ResultSet {
-            rows: rows?,
-            columns: statement.column_names().map(str::to_owned).collect(),
-            unreadable: 0,
-        })
+    }
+
+    fn with_refusal<T>(&self, result: Result<T, ReadError>) -> Result<T, ReadError> {
+        let refusal = self.refusal.lock().take();
+        result.map_err(|error| refusal.unwrap_or(error))
+    }
+}
+
+impl From<Exceeded> for ReadError {
+    fn from(exceeded: Exceeded) -> ReadError {
+        match exceeded {
+            Exceeded::Time => ReadError::TimedOut,
+            Exceeded::TemporaryBytes(limit) => ReadError::Invalid(format!(
+                "sorting needs more than {} MiB of temporary files; add the condition of each join, an index, or \
+                 a higher `bytes_max`",
+                limit >> 20
+            )),
+        }
     }
 }
 
@@ -125,53 +253,6 @@ impl From<rusqlite::Error> for ReadError {
             Some(_) => ReadError::Failed(error.to_string()),
         }
     }
-}
-
-fn parameters(statement: &Statement<'_>, request: &Request) -> Result<Vec<Value>, String> {
-    let name = |index| statement.parameter_name(index).unwrap_or("?").trim_start_matches([':', '@', '$']);
-    let names = Vec::from_iter((1..=statement.parameter_count()).map(name));
-    let mut values =
-        spread(request.parameters.clone()?, &names).map_err(|cause| format!("the parameters: {cause}"))?;
-    // SQLite takes the `$2` of PostgreSQL for a name, and would number it by its place in the text.
-    let by_number = names.iter().map(|name| values.get(name.parse::<usize>().ok()?.checked_sub(1)?).cloned());
-    if let Some(numbered) = Option::from_iter(by_number) {
-        values = numbered;
-    }
-    let has_list_in_parentheses = |name: &str| {
-        let sql = String::from_iter(request.sql.split_whitespace())
-            .to_ascii_lowercase()
-            .replace([':', '@', '$'], "");
-        sql.contains(&format!("in({})", name.to_ascii_lowercase()))
-    };
-    let to_parameter = |(index, value): (usize, Value)| {
-        if value.is_array() && has_list_in_parentheses(names[index]) {
-            return Err("for a list as a parameter, write `IN (SELECT value FROM json_each(?))`".to_owned());
-        }
-        to_cell(value).map_err(|cause| format!("parameter {} {cause}", index + 1))
-    };
-    values.into_iter().enumerate().map(to_parameter).collect()
-}
-
-fn read_rows(statement: &mut Statement<'_>, bytes_max: usize) -> Result<Vec<Vec<Value>>, ReadError> {
-    let columns = statement.column_count();
-    let mut found = statement.raw_query();
-    let mut rows = Vec::new();
-    let mut bytes = 0;
-    while let Some(row) = found.next()? {
-        let mut cells = Vec::with_capacity(columns);
-        for column in 0..columns {
-            let cell = from_sql(row.get_ref(column)?);
-            bytes += size_of::<Value>() + cell.as_str().map_or(0, str::len);
-            if bytes > bytes_max {
-                return Err(ReadError::Invalid(format!(
-                    "the result exceeds `bytes_max`, {bytes_max} bytes; add a LIMIT"
-                )));
-            }
-            cells.push(cell);
-        }
-        rows.push(cells);
-    }
-    Ok(rows)
 }
 
 /// A pragma takes effect when it is compiled. FTS5 itself asks for the `data_version`.

@@ -1,32 +1,35 @@
 //! Runs a query of any type, when the mirror is fresh enough for it (U86).
 
 use std::{
-    fmt::Display,
+    collections::BTreeMap,
     sync::{Arc, atomic::Ordering::SeqCst},
     thread::available_parallelism,
-    time::Duration,
 };
 
 use futures_util::future::BoxFuture;
-use serde_json::Value;
+use parking_lot::Mutex;
 use throng_durable::queries::QueryError;
 use tokio::time::timeout;
 
 use super::{
-    ResultSet,
-    pool::{Pool, Target},
-    reader::ReadError,
-    text::one_line,
+    pool::Pool,
+    reader::{RawRows, ReadError},
+    request::{Access, Job, Request},
+    times::QueryTimes,
     watch::Watches,
 };
 use crate::{
-    state::{LAG_MAX, Shared, State},
-    status::QueryTimes,
+    file::Place,
+    lexer::one_line,
+    state::{Shared, State},
+    statement::Statement,
+    versions::Interest,
 };
 
-const RESULT_BYTES_MAX: usize = 16 << 20;
 /// With fewer connections, a few reports would hold up all pages.
 const THREADS_MIN: usize = 8;
+/// The bytes of the SQL whose statements are kept.
+const CACHED_SQL_BYTES_MAX: usize = 1 << 20;
 
 /// The reading side of a mirror.
 pub(crate) struct Queries {
@@ -34,38 +37,21 @@ pub(crate) struct Queries {
     pub(crate) times: Arc<QueryTimes>,
     pub(crate) watches: Watches,
     pool: Arc<Pool>,
+    statements: Mutex<Statements>,
 }
 
-#[derive(Clone, Debug)]
-pub(crate) struct Request {
-    pub(crate) sql: Arc<str>,
-    pub(crate) parameters: Result<Value, String>,
-    pub(crate) allows_stale: bool,
-    pub(crate) timeout: Duration,
-    pub(crate) bytes_max: usize,
-    /// Whether the dashboard may show its SQL.
-    pub(crate) is_timed: bool,
+#[derive(Default)]
+struct Statements {
+    by_sql: BTreeMap<Arc<str>, Arc<Statement>>,
+    bytes: usize,
 }
 
-impl Request {
-    pub(crate) fn new(sql: &str, parameters: Result<Value, String>) -> Request {
-        Request {
-            sql: sql.into(),
-            parameters,
-            allows_stale: false,
-            timeout: LAG_MAX,
-            bytes_max: RESULT_BYTES_MAX,
-            is_timed: true,
-        }
-    }
-
-    pub(super) fn invalid(&self, cause: impl Display) -> QueryError {
-        QueryError::Invalid(format!("{cause}, in `{}`", one_line(&self.sql)).into())
-    }
-
-    pub(super) fn can_read(&self, state: &State) -> bool {
-        if self.allows_stale { state.is_built } else { state.is_complete }
-    }
+/// A request whose text and tenant are checked.
+pub(super) struct Plan {
+    pub(super) request: Request,
+    pub(super) statement: Arc<Statement>,
+    pub(super) interest: Interest,
+    access: Access,
 }
 
 impl Queries {
@@ -74,45 +60,83 @@ impl Queries {
         let threads = available_parallelism().map_or(1, usize::from).max(THREADS_MIN);
         let clock = shared.definition.store.node().clock();
         let pool = Pool::new(&shared.definition.schema, &times, threads, clock);
-        Queries { shared: Arc::new(shared), times, watches: Watches::default(), pool }
+        Queries {
+            shared: Arc::new(shared),
+            times,
+            watches: Watches::default(),
+            pool,
+            statements: Mutex::default(),
+        }
     }
 
-    /// Returns the version that some tables had before the read too. The box keeps it out of users' crates.
-    pub(crate) fn run<'a>(
-        &'a self,
-        request: &'a Request,
-        tables: &'a [usize],
-    ) -> BoxFuture<'a, Result<(ResultSet, u64), QueryError>> {
+    /// The box keeps it out of users' crates.
+    pub(crate) fn run(&self, request: Request) -> BoxFuture<'_, Result<RawRows, QueryError>> {
         Box::pin(async move {
-            // A command's own mirror may have to be built first, which no user waits for.
-            if self.shared.servers.get().is_some() {
-                self.shared.catch_up().await?;
-            }
-            let number = if request.allows_stale { 0 } else { self.shared.request() };
-            let version = self.shared.state.until(|state| {
-                (request.can_read(state) && state.answered >= number).then(|| state.version_of(tables))
-            });
-            let version = timeout(request.timeout, version).await.map_err(|_| self.shared.obstacle())?;
-            Ok((self.read(request).await?, version))
+            let plan = self.plan(request)?;
+            self.until_readable(&plan).await?;
+            self.read(&plan).await
         })
     }
 
+    pub(super) fn plan(&self, request: Request) -> Result<Plan, QueryError> {
+        let statement = self.statement(&request.sql).map_err(|cause| request.invalid(cause))?;
+        let access =
+            request.access(&statement, &self.shared.definition).map_err(|cause| request.invalid(cause))?;
+        Ok(Plan { request, interest: access.interest(&statement), statement, access })
+    }
+
+    /// Returns the version that the query's rows have then.
+    pub(super) async fn until_readable(
+        &self,
+        Plan { request, interest, .. }: &Plan,
+    ) -> Result<u64, QueryError> {
+        // A command's own mirror may have to be built first, which no user waits for.
+        if self.shared.servers.get().is_some() {
+            self.shared.catch_up().await?;
+        }
+        let number = if request.allows_stale { 0 } else { self.shared.request() };
+        let version = |state: &State| {
+            (request.can_read(state) && state.answered >= number).then(|| state.versions.of(interest))
+        };
+        loop {
+            let was_starting = self.shared.is_starting();
+            match timeout(request.timeout(), self.shared.state.until(version)).await {
+                Ok(version) => return Ok(version),
+                Err(_)
+                    if request.timeout.is_none()
+                        && was_starting
+                        && !self.shared.state.borrow().is_stuck() => {}
+                Err(_) => return Err(self.shared.obstacle()),
+            }
+        }
+    }
+
     /// Reads the file as it is.
-    pub(super) async fn read(&self, request: &Request) -> Result<ResultSet, QueryError> {
-        let target = self.target().ok_or_else(|| self.shared.obstacle())?;
-        let result = self.pool.run(request, &target).await;
+    pub(super) async fn read(&self, plan: &Plan) -> Result<RawRows, QueryError> {
+        let Plan { request, statement, interest, access } = plan;
+        let definition = &*self.shared.definition;
+        let place = self.built_place().ok_or_else(|| self.shared.obstacle())?;
+        let summary = self.shared.state.borrow().summary.clone();
+        let bound =
+            request.bind(statement, access, definition, &summary).map_err(|cause| request.invalid(cause))?;
+        let job = Job {
+            request: request.clone(),
+            bound,
+            access: access.clone(),
+            interest: interest.clone(),
+            summary,
+        };
+        let result = self.pool.run(job, place.clone()).await;
         // The reader may have opened the successor of the file, which is still empty.
-        if self.target().is_none_or(|now| !Arc::ptr_eq(&now.place, &target.place)) {
+        if self.built_place().is_none_or(|now| !Arc::ptr_eq(&now, &place)) {
             return Err(self.shared.obstacle());
         }
-        let result = result.map_err(|error| self.explain(request, error))?;
-        let state = self.shared.state.borrow();
-        match &state.summary.problem {
-            Some(problem) if state.summary.is_broken => {
-                Err(request.invalid(format_args!("most values of a source have no rows, such as {problem}")))
-            }
-            _ => Ok(ResultSet { unreadable: state.summary.unreadable, ..result }),
+        let (mut rows, gap) = result.map_err(|error| self.explain(request, error))?;
+        if let Some(gap) = gap {
+            request.accept(&gap, definition).map_err(|cause| request.invalid(cause))?;
+            rows.unreadable = rows.unreadable.max(1);
         }
+        Ok(rows)
     }
 
     /// An idle reader would keep a replaced file on the disk.
@@ -129,10 +153,23 @@ impl Queries {
         self.watches.fail_all(&self.shared.obstacle());
     }
 
-    fn target(&self) -> Option<Target> {
+    fn statement(&self, sql: &Arc<str>) -> Result<Arc<Statement>, String> {
+        if let Some(known) = self.statements.lock().by_sql.get(sql) {
+            return Ok(known.clone());
+        }
+        let statement = Arc::new(Statement::new(sql, &self.shared.definition.schema)?);
+        let mut statements = self.statements.lock();
+        if statements.bytes > CACHED_SQL_BYTES_MAX {
+            *statements = Statements::default();
+        }
+        statements.bytes += sql.len();
+        statements.by_sql.insert(sql.clone(), statement.clone());
+        Ok(statement)
+    }
+
+    fn built_place(&self) -> Option<Arc<Place>> {
         let state = self.shared.state.borrow();
-        let place = state.place.clone()?;
-        state.is_built.then(|| Target { place, statistics_version: state.summary.statistics_version })
+        if state.is_built { state.place.clone() } else { None }
     }
 
     fn explain(&self, request: &Request, error: ReadError) -> QueryError {
@@ -142,7 +179,7 @@ impl Queries {
             ReadError::TimedOut => self.shared.unavailable(format_args!(
                 "`{}` timed out after {:?}; add an index, or raise its timeout",
                 one_line(&request.sql),
-                request.timeout
+                request.timeout()
             )),
             ReadError::Damaged => {
                 self.shared.is_damaged.store(true, SeqCst);

@@ -1,6 +1,8 @@
-//! Watches (U89). Equal watches share a *subject*, and one loop reads all subjects in turn.
+//! Watches (U89). Equal watches share a *subject*, and two loops read the subjects in turn: one the quick,
+//! and one the slow.
 //!
-//! So watches take one connection, however many there are, and an overload only delays them.
+//! So watches take two connections, however many there are. An overload only delays them, and a slow report
+//! delays only other slow reports.
 
 use std::{
     collections::BTreeMap,
@@ -21,27 +23,36 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{Queries, Request, ResultSet, text::tables_of};
+use super::{Queries, RawRows, Request, run::Plan};
 use crate::state::LAG_MAX;
 
 const READ_INTERVAL: Duration = Duration::from_millis(500);
-/// A query may use the time, or may have failed, so it is repeated without a change too.
+/// A query that uses the time, or has failed, is repeated without a change too.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 const PASS_PAUSE: Duration = Duration::from_millis(20);
+/// A read that takes longer is interrupted, and left to the slow loop until it takes half of this.
+const QUICK_READ_MAX: Duration = Duration::from_millis(100);
 
-type Outcome = Result<Arc<ResultSet>, QueryError>;
+type Outcome = Result<Arc<RawRows>, QueryError>;
 
 #[derive(Default)]
 pub(crate) struct Watches {
     subjects: Mutex<BTreeMap<String, Weak<Subject>>>,
-    added: Notify,
-    /// How long the last pass over all subjects took.
+    /// For each lane, it tells of a new subject.
+    added: [Notify; 2],
+    /// How long the last pass over the quick subjects took.
     pub(crate) delay: Mutex<Duration>,
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Lane {
+    Quick,
+    Slow,
+}
+
 struct Subject {
-    request: Request,
-    tables: Vec<usize>,
+    plan: Arc<Plan>,
+    lane: Mutex<Lane>,
     reads: Mutex<Reads>,
     /// The last outcome, with the number of its read. An equal outcome wakes no watch.
     outcome: ordered_watch::Sender<Option<(u64, Outcome)>>,
@@ -67,17 +78,23 @@ struct Watcher {
 
 pub(super) fn results(queries: Arc<Queries>, request: Request) -> BoxStream<'static, Outcome> {
     let begin = async move {
-        let tables = tables_of(&queries.shared.definition.schema, &request.sql);
-        let first = queries.run(&request, &tables).await;
-        let version = first.as_ref().ok().map(|(_, version)| *version);
-        let first = first.map(|(result, _)| Arc::new(result));
-        let subject = queries.watches.subject(request, tables);
+        let plan = match queries.plan(request) {
+            Ok(plan) => Arc::new(plan),
+            Err(error) => return stream::iter([Err(error)]).chain(stream::pending()).boxed(),
+        };
+        let readable = queries.until_readable(&plan).await;
+        let first = match &readable {
+            Ok(_) => queries.read(&plan).await.map(Arc::new),
+            Err(error) => Err(error.clone()),
+        };
+        let version = first.as_ref().ok().and(readable.ok());
+        let subject = queries.watches.subject(plan);
         let read = subject.join(version);
         if !queries.shared.has_watches.swap(true, SeqCst) {
             queries.shared.request();
         }
         let watcher = Watcher { subject, read, last: first.clone(), is_new: true };
-        stream::iter([first]).chain(stream::unfold(watcher, Watcher::next))
+        stream::iter([first]).chain(stream::unfold(watcher, Watcher::next)).boxed()
     };
     stream::once(begin).flatten().boxed()
 }
@@ -113,18 +130,26 @@ impl Watches {
         }
     }
 
-    fn subject(&self, request: Request, tables: Vec<usize>) -> Arc<Subject> {
+    fn subject(&self, plan: Arc<Plan>) -> Arc<Subject> {
         let mut subjects = self.subjects.lock();
-        let known = subjects.entry(format!("{request:?}")).or_default();
+        let known = subjects.entry(format!("{:?}", plan.request)).or_default();
         known.upgrade().unwrap_or_else(|| {
-            let reads = Mutex::new(Reads { begun: 0, version: Some(u64::MAX), last_at: Instant::now() });
-            let outcome = ordered_watch::Sender::new(None);
-            let subject =
-                Arc::new(Subject { request, tables, reads, outcome, ended: ordered_watch::Sender::new(0) });
+            let subject = Arc::new(Subject {
+                plan,
+                lane: Mutex::new(Lane::Quick),
+                reads: Mutex::new(Reads { begun: 0, version: Some(u64::MAX), last_at: Instant::now() }),
+                outcome: ordered_watch::Sender::new(None),
+                ended: ordered_watch::Sender::new(0),
+            });
             *known = Arc::downgrade(&subject);
-            self.added.notify_one();
+            self.added[Lane::Quick as usize].notify_one();
             subject
         })
+    }
+
+    fn move_to(&self, subject: &Subject, lane: Lane) {
+        *subject.lane.lock() = lane;
+        self.added[lane as usize].notify_one();
     }
 
     fn living(&self) -> Vec<Weak<Subject>> {
@@ -143,9 +168,11 @@ impl Subject {
     }
 
     fn is_due(&self, version: u64) -> bool {
+        let has_failed = matches!(*self.outcome.borrow(), Some((_, Err(_))));
+        let may_differ = has_failed || self.plan.statement.is_volatile;
         let reads = self.reads.lock();
         match reads.version {
-            Some(seen) if seen >= version => reads.last_at.elapsed() >= CHECK_INTERVAL,
+            Some(seen) if seen >= version => may_differ && reads.last_at.elapsed() >= CHECK_INTERVAL,
             _ => reads.begun == 0 || reads.last_at.elapsed() >= READ_INTERVAL,
         }
     }
@@ -172,38 +199,55 @@ impl Subject {
 
 impl Queries {
     pub(crate) async fn keep_watching(&self) {
+        tokio::join!(biased; self.keep_reading(Lane::Quick), self.keep_reading(Lane::Slow));
+    }
+
+    async fn keep_reading(&self, lane: Lane) {
         loop {
             let subjects = self.watches.living();
             self.shared.has_watches.store(!subjects.is_empty(), SeqCst);
             let change = self.shared.state.next_change();
             let began = Instant::now();
-            for subject in &subjects {
-                if let Some(subject) = subject.upgrade() {
-                    self.read_if_due(&subject).await;
-                }
+            let mut has_subjects = false;
+            for subject in
+                subjects.iter().filter_map(Weak::upgrade).filter(|subject| *subject.lane.lock() == lane)
+            {
+                has_subjects = true;
+                self.read_if_due(&subject, lane).await;
             }
-            *self.watches.delay.lock() = began.elapsed();
-            if subjects.is_empty() {
-                drop(change);
-                self.watches.added.notified().await;
-            } else {
+            if lane == Lane::Quick {
+                *self.watches.delay.lock() = began.elapsed();
+            }
+            if has_subjects {
                 sleep(PASS_PAUSE).await;
                 // A follower that waits for the store reports nothing.
                 let _ = timeout(READ_INTERVAL, change).await;
+            } else {
+                drop(change);
+                self.watches.added[lane as usize].notified().await;
             }
         }
     }
 
-    async fn read_if_due(&self, subject: &Subject) {
-        let Subject { request, tables, .. } = subject;
-        if !request.allows_stale && self.shared.state.borrow().lag() > request.timeout.max(LAG_MAX) {
+    async fn read_if_due(&self, subject: &Subject, lane: Lane) {
+        let Plan { request, interest, .. } = &*subject.plan;
+        if !request.allows_stale && self.shared.state.borrow().lag() > request.timeout().max(LAG_MAX) {
             return subject.fail(self.shared.obstacle());
         }
-        let version = self.shared.state.borrow().version_of(tables);
-        if request.can_read(&self.shared.state.borrow()) && subject.is_due(version) {
-            let read = subject.begin_read(Some(version));
-            let outcome = self.read(request).await.map(Arc::new);
-            subject.end_read(read, outcome);
+        let version = self.shared.state.borrow().versions.of(interest);
+        if !request.can_read(&self.shared.state.borrow()) || !subject.is_due(version) {
+            return;
+        }
+        let read = subject.begin_read(Some(version));
+        let began = Instant::now();
+        let limit = if lane == Lane::Quick { QUICK_READ_MAX } else { Duration::MAX };
+        let Ok(outcome) = timeout(limit, self.read(&subject.plan)).await else {
+            subject.reads.lock().version = None;
+            return self.watches.move_to(subject, Lane::Slow);
+        };
+        subject.end_read(read, outcome.map(Arc::new));
+        if lane == Lane::Slow && began.elapsed() < QUICK_READ_MAX / 2 {
+            self.watches.move_to(subject, Lane::Quick);
         }
     }
 }

@@ -14,9 +14,10 @@ impl Job for CloseOldTickets {
     type Output = ();
 
     async fn run(self, services: &Services, _: &JobCtx) -> JobResult<()> {
-        let sql = "SELECT organisation, number FROM tickets WHERE status = 'Open' AND opened_at < '2021'";
+        let sql =
+            "SELECT organisation, number FROM tickets WHERE status = 'Open' AND opened_at < '2021-01-01'";
         let close = async |key| services.tickets.via(key).change(Change::Status(Status::Closed)).await;
-        for keys in services.mirror.query::<TicketKey>(sql, ()).all().await?.chunks(50) {
+        for keys in services.mirror.query::<TicketKey>(sql, ()).all_tenants().all().await?.chunks(50) {
             try_join_all(keys.iter().cloned().map(close)).await?;
         }
         Ok(())

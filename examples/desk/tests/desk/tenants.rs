@@ -98,7 +98,8 @@ async fn an_erasure_removes_tickets_comments_and_files_of_one_organisation() {
     assert!(ticket.comments(u64::MAX).await.unwrap().is_empty());
     assert!(site.app.files.read(&file).await.is_err());
     assert_eq!(site.app.organisations.via("a".into()).read().await.unwrap().name, "");
-    let subjects = site.app.mirror.query::<(String,)>("SELECT subject FROM tickets", ()).all().await;
+    let subjects =
+        site.app.mirror.query::<(String,)>("SELECT subject FROM tickets", ()).all_tenants().all().await;
     assert_eq!(*subjects.unwrap(), [("It stays".to_owned(),)]);
 }
 

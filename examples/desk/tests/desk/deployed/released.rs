@@ -58,7 +58,7 @@ async fn three_nodes_are_upgraded_in_turn_and_rolled_back_while_agents_work() {
         company.work_during(machines.deploy(desk)).await;
         audit(&machines, &company, TICKETS).await;
     }
-    assert_eq!(mirror_builds(&machines), 3);
+    assert_eq!(mirror_builds(&machines), 6);
 }
 
 /// No setting names the voters or the second shard: only the store's layout has them.
@@ -99,7 +99,7 @@ async fn replace_during_imports(machines: &Machines, company: &Tenant<'_>) {
         finish_import(company, TICKETS).await;
         audit(machines, company, old_tickets).await;
     }
-    assert_eq!(mirror_builds(machines), 1);
+    assert_eq!(mirror_builds(machines), 2);
 }
 
 /// Each program adds points to the backup of the release. The last one runs on the restored store.
@@ -131,7 +131,8 @@ async fn back_up_a_ticket(machines: &Machines, company: &Tenant<'_>) {
     .await;
 }
 
-/// A node that cannot use its mirror's file builds a new one.
+/// A node that cannot use its mirror's file builds a new one. The upgrade changes the file in place, and
+/// the release builds it again for its own schema.
 fn mirror_builds(machines: &Machines) -> usize {
     fs::read_to_string(machines.path("log")).unwrap().matches("building the mirror").count()
 }

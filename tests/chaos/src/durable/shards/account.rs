@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use throng::{
     jobs::{EnqueueCtx, Job, JobCtx, JobOptions, JobResult},
     prelude::*,
+    queries::{AnyCollection, Collection},
 };
 
 use super::SaleId;
@@ -17,6 +18,8 @@ use crate::{
 /// These accounts are only opened. They give each move something to copy.
 pub const IDLE_ACCOUNTS: Range<JournalKey> = 100..160;
 pub(super) const ACCOUNTS: &str = "accounts";
+/// Each change of the balance, by the place of its entry.
+pub(super) const MOVEMENTS: Collection<Account, u64, i64> = Collection::new("movements");
 
 /// The first part is the same for all accounts of a run, and gives them other slots than in other runs.
 pub(super) type AccountKey = (u32, JournalKey);
@@ -51,6 +54,7 @@ impl GenServer for Account {
 
 impl Persist for Account {
     type State = AccountState;
+    const COLLECTIONS: &[&dyn AnyCollection<Self>] = &[&MOVEMENTS];
 
     fn state(&self) -> &AccountState {
         &self.state
@@ -80,6 +84,7 @@ impl Account {
             }
             Some(FollowUp::Post(to)) => {
                 state.balance -= 1;
+                ctx.collection(&MOVEMENTS).insert(state.entries.len() as u64, -1);
                 state.sent.push((to, Entry::Post(write)));
                 ctx.post(&ctx.via((salt, to)), Deliver { entry: Entry::Post(write) });
             }
@@ -92,9 +97,12 @@ impl Account {
     }
 
     #[cast]
-    pub(crate) fn deliver(&mut self, entry: Entry) {
+    pub(crate) fn deliver(&mut self, entry: Entry, ctx: &mut Ctx<Self>) {
         self.state.entries.push(entry);
-        self.state.balance += i64::from(matches!(entry, Entry::Post(_)));
+        if matches!(entry, Entry::Post(_)) {
+            self.state.balance += 1;
+            ctx.collection(&MOVEMENTS).insert(self.state.entries.len() as u64, 1);
+        }
     }
 
     #[cast]

@@ -53,6 +53,8 @@ pub enum ShardCall {
     Mirror,
     /// The same from a mirror that is built anew.
     NewMirror,
+    /// Returns the accounts whose balance differs from their movements, by a fresh query.
+    Unbalanced,
 }
 
 /// How far a rebalance has got.
@@ -187,6 +189,7 @@ impl ShardNode {
             ShardCall::Progress => json!(self.progress().await?),
             ShardCall::Slots => self.slots().await?,
             ShardCall::Mirror => json!(mirror::entries(&self.mirror).await?),
+            ShardCall::Unbalanced => json!(mirror::unbalanced(&self.mirror).await?),
             ShardCall::NewMirror => json!(mirror::entries_of_new_build(data).await?),
             ShardCall::Inventory => json!(data.inventory().await?),
             ShardCall::Backup(file) => {

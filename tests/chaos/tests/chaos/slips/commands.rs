@@ -64,3 +64,22 @@ async fn j36_data_that_nothing_declares_fails_the_check_and_is_named_at_the_star
     }
     assert!(site.type_in(0, "throng status").await.unwrap().contains("no part declares"));
 }
+
+#[tokio::test]
+#[ignore = "needs the `throng` command"]
+async fn u116_a_query_or_a_row_function_that_does_not_fit_the_schema_fails_its_check() {
+    let mut site = Site::new();
+    site.start_all(&[0]).await;
+    site.save(0, 0..3).await;
+    site.type_in(0, "throng store backup last.backup").await.unwrap();
+    site.stop(0).await;
+    for (build, command, cause) in [
+        ("column renamed", "check-config", "no such column: id"),
+        ("column added", "check-data last.backup", "3 of 3 values would have no rows"),
+    ] {
+        site.set("BUILD", build);
+        let checked = program::run(site.shop(0, 0).args(command.split(' '))).await;
+        let said = String::from_utf8(checked.stderr).unwrap();
+        assert!(!checked.status.success() && said.contains(cause), "{build}: {said}");
+    }
+}

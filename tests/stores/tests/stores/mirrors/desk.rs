@@ -7,10 +7,12 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst},
     },
+    time::Duration,
 };
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use throng::{
+    Defaults,
     durable::{Backend, MemoryBackend, Space, Store, StoreError, Transaction},
     mirror::{Mirror, MirrorBuilder},
     prelude::*,
@@ -68,6 +70,13 @@ impl Ticket {
         }
     }
 
+    /// Adds a letter to the title, and a comment.
+    #[call]
+    pub(super) fn book(&mut self, ctx: &mut Ctx<Self>) {
+        self.title.push('x');
+        ctx.collection(&COMMENTS).insert(self.title.len() as u32, Default::default());
+    }
+
     #[call]
     pub(super) fn discard(&mut self, ctx: &mut Ctx<Self>) {
         ctx.delete();
@@ -89,6 +98,8 @@ pub(super) struct Observed {
     backend: MemoryBackend,
     pub(super) is_down: Arc<AtomicBool>,
     pub(super) item_scans: Arc<AtomicUsize>,
+    /// Each scan of items takes 4 s.
+    pub(super) is_slow: Arc<AtomicBool>,
 }
 
 pub(super) fn definition(schema: &str, tickets: &Durable<Ticket>) -> MirrorBuilder {
@@ -105,6 +116,11 @@ pub(super) fn definition(schema: &str, tickets: &Durable<Ticket>) -> MirrorBuild
 impl Desk {
     pub(super) async fn in_memory() -> Desk {
         Desk::start(&Store::in_memory(&Node::new("desk")), Path::new("unused")).await
+    }
+
+    pub(super) async fn with_new_defaults() -> Desk {
+        let node = Node::new("desk").with_defaults(Defaults::V0_1_5);
+        Desk::start(&Store::in_memory(&node), Path::new("unused")).await
     }
 
     pub(super) async fn start(store: &Store, folder: &Path) -> Desk {
@@ -196,7 +212,12 @@ impl Hooks for Observed {
             }
             Request::Scan(space) if space.name() == "throng.items" => {
                 self.item_scans.fetch_add(1, SeqCst);
-                answer
+                Box::pin(async {
+                    if self.is_slow.load(SeqCst) {
+                        tokio::time::sleep(Duration::from_secs(4)).await;
+                    }
+                    answer.await
+                })
             }
             _ => answer,
         }

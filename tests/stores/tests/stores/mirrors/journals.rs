@@ -107,3 +107,18 @@ async fn u81_a_user_without_rights_is_told_of_the_migration_and_still_writes() {
     server.execute(grant).await;
     begin(&store).await;
 }
+
+/// The only voter otherwise keeps 16 MiB of its log.
+#[tokio::test]
+async fn u81_a_burst_of_other_data_leaves_no_gap() {
+    let site = Site::new(Kind::OneVoter).await;
+    let store = &site.stores[0];
+    let mut journals = begin(store).await;
+    store.commit(put(1)).await.unwrap();
+    for key in 0..40 {
+        store.commit(Transaction::new().put(&Space::new("other"), [key], vec![key; 900_000])).await.unwrap();
+    }
+    // The voter takes a checkpoint, and then purges its log, in steps of a second. No event reports that.
+    tokio::time::sleep(std::time::Duration::from_secs(4)).await;
+    assert_eq!(read_all(&mut journals).await, Some([1].into()));
+}

@@ -117,3 +117,13 @@ async fn u92_the_time_of_sql_is_that_of_the_paused_clock() {
     }
     assert_eq!(desk.select::<String>("SELECT date('2020-02-28', '+1 day')", ()).await, ["2020-02-29"]);
 }
+
+#[tokio::test]
+async fn u87_a_sort_ends_at_the_limit_of_its_temporary_files() {
+    let site = Site::new(Kind::Folder).await;
+    let desk = Desk::start(&site.stores[0], &site.folder.join("mirrors")).await;
+    let sql = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 500)
+        SELECT hex(zeroblob(500)) || a.i FROM n a, n b ORDER BY a.i * b.i";
+    let join = desk.mirror.query::<String>(sql, ()).bytes_max(1 << 20).timeout(throng_test_support::HANG);
+    assert_fails(join.all().await, "more than 16 MiB of temporary files");
+}

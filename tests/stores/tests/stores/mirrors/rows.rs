@@ -134,10 +134,10 @@ async fn u83_decimals_and_times_compare_by_their_values_or_are_refused() {
     );
 
     let local: chrono::DateTime<chrono::FixedOffset> = "2027-03-01T10:00:00+01:00".parse().unwrap();
+    assert_eq!(desk.select::<String>("SELECT ?", local).await, ["2027-03-01 09:00:00+00:00"]);
     for query in [
-        desk.mirror.query::<String>("SELECT ?", local),
-        desk.mirror.query("SELECT ?", (time::OffsetDateTime::UNIX_EPOCH,)),
-        desk.mirror.query("SELECT ?", jiff::SignedDuration::ZERO),
+        desk.mirror.query::<String>("SELECT ?", jiff::SignedDuration::ZERO),
+        desk.mirror.query("SELECT ?", time::Month::May),
     ] {
         assert_fails(query.all().await, "SQL cannot compare");
     }

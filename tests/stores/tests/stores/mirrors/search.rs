@@ -67,3 +67,54 @@ async fn u88_stems_match_whole_words_and_refuse_prefixes() {
         "`porter`",
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn u88_what_is_typed_without_a_space_is_found_as_it_is_written() {
+    let desk = Desk::in_memory().await;
+    let cases = [
+        ("Order AB-1234", "1234 for AB", "AB-1234|AB1234|ab_1234"),
+        ("CD5678", "CD-56789", "CD-5678|cd5678"),
+        ("ann@mail.example", "mail from ann, for example", "Ann@Mail.example"),
+        ("10.0.2.1", "10.1.2.0", "10.0.2.1"),
+        ("on 2027-03-01", "on 2027-01-03", "2027-03-01"),
+        ("Herr Müller-Lüdenscheid", "Muehle", "mueller|muller|Müller|Mueller-Luedenscheid"),
+        ("Schroeder", "Schrader", "Schröder"),
+        ("thanks👍🏽", "thanks 👎", "👍|thanks 👍"),
+        ("poet", "pot", "poet"),
+    ];
+    for (id, (text, similar, _)) in (0..).zip(cases) {
+        desk.comment(id, [0], text).await;
+        desk.comment(100 + id, [0], similar).await;
+    }
+    for (id, (_, _, found)) in (0..).zip(cases) {
+        for typed in found.split('|') {
+            assert_eq!(desk.search(typed).await, [id], "{typed}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn u88_no_way_to_write_a_search_escapes_the_folding() {
+    let desk = Desk::in_memory().await;
+    desk.comment(1, [0], "Große Straße").await;
+    for (search, is_found) in [
+        ("words(search_words('grosse') || ' AND ' || ?)", true),
+        ("words WHERE words = coalesce(?, search_words(''))", true),
+        ("words w WHERE w.words MATCH 'body:' || ? || ' OR ' || search_words('')", true),
+        ("words WHERE words = ?", false),
+        ("\"words\" /* */ (?)", false),
+        ("words WHERE ? = words", false),
+        ("words WHERE match(?, words)", false),
+        ("words WHERE words IN (?)", false),
+        ("words WHERE body MATCH ?", false),
+        ("(SELECT ticket, words AS hidden FROM words) WHERE hidden MATCH ?", false),
+    ] {
+        let result =
+            desk.mirror.query_unchecked::<u32>(&format!("SELECT ticket FROM {search}"), "Straße").all().await;
+        if is_found {
+            assert_eq!(*result.unwrap(), [1], "{search}");
+        } else {
+            assert_fails(result, "search_words(?)");
+        }
+    }
+}

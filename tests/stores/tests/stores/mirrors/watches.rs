@@ -3,10 +3,11 @@
 use std::{path::Path, sync::atomic::Ordering::SeqCst, time::Duration};
 
 use throng::Node;
+use throng_test_support::HANG;
 use tokio::time::{Instant, timeout};
 
 use super::desk::*;
-use crate::site::polls_of_visitors;
+use crate::site::{Kind, Site, polls_of_visitors};
 
 #[tokio::test(start_paused = true)]
 async fn u89_equal_watches_share_reads_that_follow_only_their_tables() {
@@ -55,4 +56,20 @@ async fn u89_visitors_who_join_a_watch_do_not_wake_the_others() {
         polls_of_visitors(1_000, || desk.mirror.query::<String>("SELECT title FROM tickets", ()).watch())
             .await;
     assert!(polls < 10_000, "{polls} polls");
+}
+
+#[tokio::test]
+async fn u89_other_watches_go_on_while_a_report_runs() {
+    let site = Site::new(Kind::Folder).await;
+    let desk = Desk::start(&site.stores[0], &site.folder.join("mirrors")).await;
+    // It is endless from the first ticket on.
+    let report = "WITH RECURSIVE n(i) AS (SELECT id FROM tickets UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n";
+    let mut report = desk.mirror.query::<u32>(report, ()).timeout(10 * HANG).watch();
+    let mut count = desk.mirror.query::<u32>("SELECT count(*) FROM tickets", ()).timeout(HANG).watch();
+    assert_eq!(report.next().await, count.next().await);
+    for id in 1..=2 {
+        desk.edit(id, "acme", "title").await;
+        assert_eq!(timeout(HANG, count.next()).await.unwrap().unwrap().unwrap()[0], id);
+    }
+    desk.stop_mirror().await;
 }

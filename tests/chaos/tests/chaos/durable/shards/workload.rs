@@ -120,7 +120,9 @@ impl<'a> Workload<'a> {
             self.journals.should_stop.set(true);
             Ok(())
         };
-        self.run(period, rebalances).await
+        // It runs only here, because the nodes of a release write no movements.
+        let (violations, ()) = tokio::try_join!(self.run(period, rebalances), self.audit_balances().map(Ok))?;
+        Ok(violations)
     }
 
     /// Returns the violations of the journals. `rebalances` has to stop their clients at its end.
@@ -244,6 +246,23 @@ impl<'a> Workload<'a> {
                     fleet.count("acknowledged", "queries of mirrors");
                 }
                 Err(error) => self.record_failure("queries of mirrors", error),
+            }
+        }
+    }
+
+    /// A query sees each commit whole (U115).
+    async fn audit_balances(&self) {
+        let fleet = self.client.fleet;
+        let mut last_turn = Instant::now();
+        while self.next_turn(&mut last_turn, 300).await {
+            let Some(&node) = self.rng.borrow_mut().pick(&fleet.started()) else { continue };
+            match self.client.call_node::<Vec<JournalKey>>(node, ShardCall::Unbalanced).await {
+                Ok(accounts) => {
+                    let violation = "balances have differed from their movements";
+                    self.verdict.borrow_mut().require(accounts.is_empty(), violation, accounts);
+                    fleet.count("acknowledged", "audits of balances");
+                }
+                Err(error) => self.record_failure("audits of balances", error),
             }
         }
     }
