@@ -11,7 +11,7 @@ use crate::organisation::{BY_MEMBER, Organisation};
 use crate::ticket::{COMMENTS, Request, Status, Ticket};
 use crate::{Services, accounts::User};
 
-pub(crate) const PAGE_ROWS: u64 = 25;
+pub(crate) const PAGE_ROWS: usize = 25;
 
 const SCHEMA: &str = "
     CREATE TABLE tickets (organisation TEXT TENANT, number INTEGER, subject TEXT, customer TEXT, status TEXT,
@@ -36,12 +36,15 @@ macro_rules! inbox {
                 " LEFT JOIN members m ON m.email = t.assignee
                  WHERE (:status IS NULL OR t.status = :status) AND (NOT :urgent OR t.is_urgent)
                    AND (:assignee IS NULL OR coalesce(m.email, 'nobody') = :assignee) ",
-                $order
+                $order,
+                " LIMIT :limit OFFSET :offset"
             ),
             status = $filter.status,
             assignee = $filter.assignee,
             urgent = $filter.urgent,
             search = $filter.search,
+            limit = PAGE_ROWS + 1,
+            offset = usize::from($filter.page) * PAGE_ROWS,
         )
     };
 }
@@ -98,7 +101,8 @@ pub(crate) fn mirror((organisations, tickets): (Durable<Organisation>, Durable<T
         })
 }
 
-/// One page of tickets. A search has its best match first.
+/// One page of tickets, and one more row if another page follows: a total would read all tickets. A search
+/// has its best match first.
 pub(crate) fn inbox(mirror: &Mirror, organisation: &str, filter: &Filter) -> SqlQuery<InboxRow> {
     let tickets = match filter.order {
         _ if filter.search.is_some() => inbox!(
@@ -113,7 +117,7 @@ pub(crate) fn inbox(mirror: &Mirror, organisation: &str, filter: &Filter) -> Sql
             inbox!(mirror, filter, "tickets t", "ORDER BY sort_key(m.name) NULLS LAST, t.number DESC")
         }
     };
-    tickets.tenant(organisation).page(filter.page.into(), PAGE_ROWS)
+    tickets.tenant(organisation)
 }
 
 pub(crate) fn counts(mirror: &Mirror, organisation: &str) -> SqlQuery<(Status, u64)> {

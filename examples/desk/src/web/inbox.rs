@@ -17,8 +17,6 @@ pub(super) struct Inbox {
     filter: Filter,
     form: Form<Filter>,
     rows: Vec<InboxRow>,
-    /// The tickets on all pages.
-    total: u64,
     counts: Vec<(Status, u64)>,
     is_stale: bool,
 }
@@ -37,7 +35,7 @@ impl LiveView for Inbox {
     async fn mount((access, Query(filter)): Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
         view.set_title("Inbox");
         access.follow(view, |inbox| &mut inbox.access);
-        let (rows, total) = watch_rows(&access, &filter, view).await?;
+        let rows = watch_rows(&access, &filter, view).await?;
         let counts = queries::counts(&access.services.mirror, &access.id).watch();
         let counts = view.watch_now("counts", counts, |inbox, counts, _| {
             if let Ok(counts) = counts {
@@ -45,7 +43,7 @@ impl LiveView for Inbox {
             }
         });
         let counts = Vec::from_iter(counts.await.transpose()?.into_iter().flatten());
-        Ok(Inbox { access, form: Form::new(&filter), filter, rows, total, counts, is_stale: false })
+        Ok(Inbox { access, form: Form::new(&filter), filter, rows, counts, is_stale: false })
     }
 
     async fn handle_patch(
@@ -57,7 +55,7 @@ impl LiveView for Inbox {
             view.navigate(access.url(""));
             return Ok(());
         }
-        (self.rows, self.total) = watch_rows(&access, &filter, view).await?;
+        self.rows = watch_rows(&access, &filter, view).await?;
         // After typing, the form has these values already, and keeps its spaces.
         if self.form.value() != Some(&filter) {
             self.form = Form::new(&filter);
@@ -91,7 +89,7 @@ impl LiveView for Inbox {
                 {self.filters()}
                 <p if={self.rows.is_empty()} class="empty">"There are no tickets here."</p>
                 <ul class="tickets">
-                    <li for={row in &self.rows} key={row.number}>{self.row(row)}</li>
+                    <li for={row in self.rows.iter().take(PAGE_ROWS)} key={row.number}>{self.row(row)}</li>
                 </ul>
             </section>
             {self.pages()}
@@ -149,7 +147,7 @@ impl Inbox {
             <nav class="row pages" aria-label="Pages">
                 <a if={page > 0} rel="prev" patch={url(page - 1)}>"Previous"</a>
                 <span class="muted">"Page " {u32::from(page) + 1}</span>
-                <a if={self.total > (u64::from(page) + 1) * PAGE_ROWS} rel="next" patch={url(page.saturating_add(1))}>"Next"</a>
+                <a if={self.rows.len() > PAGE_ROWS} rel="next" patch={url(page.saturating_add(1))}>"Next"</a>
             </nav>
         }
     }
@@ -164,18 +162,18 @@ impl Inbox {
     }
 }
 
-/// Returns the current rows with their total, and replaces the watch of the previous filter.
+/// Returns the current rows, and replaces the watch of the previous filter.
 async fn watch_rows(
     access: &Access,
     filter: &Filter,
     view: &mut View<Inbox>,
-) -> Result<(Vec<InboxRow>, u64), QueryError> {
+) -> Result<Vec<InboxRow>, QueryError> {
     let tickets = queries::inbox(&access.services.mirror, &access.id, filter).watch();
     let first = view.watch_now("tickets", tickets, |inbox, tickets, _| {
         inbox.is_stale = tickets.is_err();
         if let Ok(tickets) = tickets {
-            (inbox.rows, inbox.total) = (tickets.rows, tickets.total);
+            inbox.rows = tickets.rows;
         }
     });
-    Ok(first.await.transpose()?.map(|tickets| (tickets.rows, tickets.total)).unwrap_or_default())
+    Ok(first.await.transpose()?.into_iter().flatten().collect())
 }

@@ -124,7 +124,13 @@ async fn save(page: &mut TestPage) -> Value {
 
 #[tokio::test(start_paused = true)]
 async fn lv25_no_field_changes_that_the_page_does_not_offer_whatever_the_client_claims() {
+    let (log, _guard) = Log::capture();
     let app = App::with_new_defaults(routes());
+    let fields = UNTOUCHED.replace("Ada", "Eve").replace("Hi", "Bye") + "&id=7&plan=free&is_admin=true";
+    let value = submit(&app, &mut app.raw("/").await, &fields, &Value::Null).await;
+    assert_eq!(json!([value["name"], value["note"], value["is_admin"]]), json!(["Eve", "Bye", false]));
+    assert_eq!(log.lines_with("did not offer").len(), 1, "{}", log.text());
+
     let forged = [
         format!("{UNTOUCHED}&is_admin=true"),
         format!("{UNTOUCHED}&is_admin[]=true"),
@@ -155,16 +161,6 @@ async fn lv25_no_field_changes_that_the_page_does_not_offer_whatever_the_client_
             assert!(value == stored() || value.is_null(), "{fields} with {claim} gave {value}");
         }
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn lv25_the_offered_fields_beside_a_forged_one_are_taken_and_the_log_names_it() {
-    let (log, _guard) = Log::capture();
-    let app = App::with_new_defaults(routes());
-    let fields = UNTOUCHED.replace("Ada", "Eve").replace("Hi", "Bye") + "&is_admin=true";
-    let value = submit(&app, &mut app.raw("/").await, &fields, &Value::Null).await;
-    assert_eq!(json!([value["name"], value["note"], value["is_admin"]]), json!(["Eve", "Bye", false]));
-    assert_eq!(log.lines_with("is_admin").len(), 1, "{}", log.text());
 }
 
 #[tokio::test(start_paused = true)]

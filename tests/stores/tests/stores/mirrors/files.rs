@@ -201,14 +201,16 @@ async fn u90_the_bytes_of_erased_rows_leave_all_files() {
 #[tokio::test]
 async fn u84_a_function_that_differs_for_one_late_item_is_noticed_before_the_first_query() {
     let (_site, _, mut desk) = start().await;
-    for part in 0..6 {
+    // Release 0.1.4 waited for the first 100,000 values.
+    const PARTS: u32 = 210;
+    for part in 0..PARTS {
         desk.comment(1, part * 500..(part + 1) * 500, "old").await;
     }
     desk.mirror.catch_up().await.unwrap();
     let changed = Mirror::builder("desk", SCHEMA)
         .states(&desk.tickets, |id, ticket, rows| rows.insert("tickets", (id, &ticket.org, &ticket.title)))
         .items(&desk.tickets, &COMMENTS, |id, number, (org, body), rows| {
-            rows.insert("words", (id, number, org, if *number == 2_999 { "new" } else { body }));
+            rows.insert("words", (id, number, org, if *number == PARTS * 500 - 1 { "new" } else { body }));
         });
     desk.replace_mirror(changed).await;
     assert_eq!(desk.search("new").await, [1]);

@@ -79,7 +79,12 @@ async fn u42_a_watch_continues_after_a_restart_of_its_durable() {
 
 #[tokio::test(start_paused = true)]
 async fn u42_visitors_who_join_a_watch_do_not_wake_the_others() {
-    let shop = Shop::in_memory().await;
+    let site = Site::new(IN_MEMORY).await;
+    let mut shop = Shop::new(&site, 0, None);
+    // On a store that other nodes can write, each new watch reads.
+    shop.link.set(|faults| faults.takes_no_leases = false);
+    shop.start().await;
+    shop.wait_until_ready().await;
     let polls = polls_of_visitors(1_000, || shop.board().watch()).await;
     assert!(polls < 10_000, "{polls} polls");
 }
