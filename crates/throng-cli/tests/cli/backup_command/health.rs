@@ -109,6 +109,12 @@ async fn u76_a_mount_point_without_its_disk_is_an_outage_until_the_advice_is_fol
     fs::create_dir(advice.split_once("`mkdir ").unwrap().1.split('`').next().unwrap()).unwrap();
     assert_eq!(backed_up(&place, &options, &mark(&store).await).await, stored(&store).await);
 
+    // Heartbeats show a change of the disk once they are regular. Otherwise only the hourly check does.
+    let heartbeat = || fs::read(place.0.join(format!("backups/{}/heartbeat", store.id()))).ok();
+    for _ in 0..3 {
+        let last = heartbeat();
+        eventually("there is a further heartbeat", || heartbeat() != last).await;
+    }
     // The first disk returns, without an outage and without the last base.
     fs::rename(place.0.join("backups"), place.0.join("below")).unwrap();
     fs::rename(place.0.join("disk"), place.0.join("backups")).unwrap();
