@@ -284,6 +284,8 @@ impl<P: Profile> Accounts<P> {
 
     /// Removes an account with its profile, frees its address, and ends its pages and sockets.
     ///
+    /// Records and items that refer to it are erased or cleared, as their `on_delete` says.
+    ///
     /// # Errors
     ///
     /// The erasure has not finished. Repeat it.

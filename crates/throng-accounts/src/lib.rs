@@ -70,5 +70,5 @@ pub use self::{
     pages::{PageForm, Pages},
     password::PASSWORD_CHARACTERS_MIN,
     profile::{Profile, Unique},
-    user::User,
+    user::{Account, User},
 };

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use throng_durable::records::{Id, Referable};
 use throng_web::{
     __private::CrossOriginAllowed,
     HttpError,
@@ -39,6 +40,14 @@ pub struct User {
     pub(crate) credential: Credential,
 }
 
+/// What an `Id<Account>` refers to. [`Accounts::erase`](crate::Accounts::erase) follows such references.
+#[derive(Debug)]
+pub enum Account {}
+
+impl Referable for Account {
+    const STORED_AS: &'static str = "accounts";
+}
+
 /// What a client presents.
 #[derive(Clone)]
 pub(crate) enum Credential {
@@ -47,6 +56,15 @@ pub(crate) enum Credential {
 }
 
 impl User {
+    /// The [id](User::id), for a field of a record.
+    ///
+    /// # Panics
+    ///
+    /// If the application has replaced the id with a text that is none.
+    pub fn account(&self) -> Id<Account> {
+        self.id.parse().expect("the id of an account has 32 hexadecimal digits")
+    }
+
     /// Whether the user has logged in with a password, and does not present an API token.
     pub fn has_session(&self) -> bool {
         matches!(self.credential, Credential::Session(_))

@@ -11,7 +11,8 @@ use crate::part::{AppError, Part, Parts, Values};
 /// A durable process that an [`App`](crate::App) can run. `#[durable]` implements it.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a durable process of an application",
-    note = "put `#[durable(\"name\")]` on `impl {Self}`, or write `impl DurablePart for {Self}`"
+    note = "if `{Self}` is a record, its handle is `Records<{Self}>`",
+    note = "otherwise put `#[durable(\"name\")]` on `impl {Self}`, or write `impl DurablePart for {Self}`"
 )]
 pub trait DurablePart: Persist<Args: Serialize + DeserializeOwned> {
     /// The name of these processes in the store.

@@ -32,6 +32,7 @@ mod mail;
 mod mirror;
 mod monitoring;
 mod part;
+mod records;
 mod routes;
 mod scratch;
 mod serve;

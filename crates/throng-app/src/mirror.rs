@@ -6,7 +6,11 @@ use throng_cluster::{
     __private::{Lane, Listener, Port, Responder},
     Cluster,
 };
-use throng_mirror::{Mirror, MirrorBuilder};
+use throng_durable::{
+    queries::{Collection, Storable},
+    records::{Record, RecordServer, Records},
+};
+use throng_mirror::{KeyColumns, Mirror, MirrorBuilder, Table};
 use throng_runtime::{__private::is_command, Node, Supervisor};
 
 use crate::{
@@ -20,40 +24,83 @@ const PORT: &str = "mirror/catch-up 1";
 
 type Define = dyn Fn(&mut Parts) -> Result<MirrorBuilder, AppError> + Send + Sync;
 
-#[derive(Clone)]
-struct MirrorDefinition(Arc<Define>);
+type AddTable = dyn Fn(MirrorBuilder, &mut Parts) -> Result<MirrorBuilder, AppError> + Send + Sync;
+
+#[derive(Clone, Default)]
+struct MirrorDefinition {
+    handwritten: Option<Arc<Define>>,
+    derived: Vec<Arc<AddTable>>,
+}
 
 impl<S: Part> App<S> {
-    /// Defines the part [`Mirror`], from a part with the `Durable`s that it follows.
+    /// Gives the part [`Mirror`] the [table of a kind of records](MirrorBuilder::records).
+    pub fn mirror_records<T: Record<Key: KeyColumns, Env: Part> + Table>(self) -> Self {
+        self.derive_table(Arc::new(|mirror, parts| Ok(mirror.records(&parts.get::<Records<T>>()?))))
+    }
+
+    /// Gives the part [`Mirror`] the [table of a record's collection](MirrorBuilder::collection).
+    pub fn mirror_collection<T, K, V>(self, items: Collection<RecordServer<T>, K, V>) -> Self
+    where
+        T: Record<Key: KeyColumns, Env: Part> + Table,
+        K: Storable + KeyColumns,
+        V: Storable + Table,
+    {
+        self.derive_table(Arc::new(move |mirror, parts| Ok(mirror.collection(&parts.get()?, &items))))
+    }
+
+    /// Gives the part [`Mirror`] its handwritten tables, from a part with the `Durable`s that they follow.
     ///
     /// # Panics
     ///
-    /// If the application has a mirror already.
+    /// If the application has handwritten tables already.
     #[track_caller]
     pub fn mirror<P: Part>(self, define: impl Fn(P) -> MirrorBuilder + Send + Sync + 'static) -> Self {
-        assert!(
-            self.plan.values.get::<MirrorDefinition>().is_none(),
-            "an `App` has one mirror: add the tables to the first"
-        );
-        let definition = MirrorDefinition(Arc::new(move |parts| parts.get().map(&define)));
-        // It runs for `throng sql` even if no other part needs it.
+        let mut definition = self.mirror_definition();
+        assert!(definition.handwritten.is_none(), "an `App` has one mirror: add the tables to the first");
+        definition.handwritten = Some(Arc::new(move |parts| parts.get().map(&define)));
+        self.define_mirror(definition)
+    }
+
+    fn derive_table(self, add: Arc<AddTable>) -> Self {
+        let mut definition = self.mirror_definition();
+        definition.derived.push(add);
+        self.define_mirror(definition)
+    }
+
+    fn mirror_definition(&self) -> MirrorDefinition {
+        self.plan.values.get().unwrap_or_default()
+    }
+
+    /// The mirror runs for `throng sql` even if no other part needs it.
+    fn define_mirror(self, definition: MirrorDefinition) -> Self {
         self.provide(definition).part::<Mirror>()
+    }
+}
+
+impl MirrorDefinition {
+    fn builder(&self, parts: &mut Parts) -> Result<MirrorBuilder, AppError> {
+        let first = match &self.handwritten {
+            Some(define) => define(parts)?,
+            None => Mirror::builder("records", ""),
+        };
+        self.derived.iter().try_fold(first, |mirror, add| add(mirror, parts))
     }
 }
 
 impl Part for MirrorDefinition {
     fn open(_: &mut Parts) -> Result<Self, AppError> {
-        Err("the application has no mirror: add `.mirror(…)` to the `App`".into())
+        Err("the application has no mirror: add `.mirror_records::<Type>()` or `.mirror(…)` to the `App`"
+            .into())
     }
 }
 
 impl Part for Mirror {
     fn open(parts: &mut Parts) -> Result<Self, AppError> {
-        let MirrorDefinition(define) = parts.get()?;
+        let definition: MirrorDefinition = parts.get()?;
         let is_command = is_command(&parts.get()?);
         let folder =
             if is_command { parts.settings.scratch.clone() } else { parts.settings.folder.join("mirrors") };
-        let mirror = define(parts)?.build(folder)?;
+        let mirror = definition.builder(parts)?.build(folder)?;
         match parts.cluster().cloned() {
             Some(cluster) if is_command => {
                 mirror.leave_to_servers(move || Box::pin(ask_servers(cluster.clone())))

@@ -46,7 +46,7 @@ pub type AppError = Box<dyn Error + Send + Sync>;
 #[diagnostic::on_unimplemented(
     message = "the application does not know how to open `{Self}`",
     note = "for a struct of parts, add `#[derive(Clone, Part)]`",
-    note = "for a durable process, name its handle: `Durable<{Self}>`",
+    note = "for a record or a durable process, name its handle: `Records<{Self}>` or `Durable<{Self}>`",
     note = "for any other value, wrap it in a type of your own, and write `impl Part` for that"
 )]
 pub trait Part: Clone + Send + Sync + 'static {
@@ -184,9 +184,10 @@ impl Parts {
     /// Refuses a second type of process under one name in the store.
     pub(crate) fn claim_stored_name<S>(&mut self, name: &'static str) -> Result<(), AppError> {
         match self.durable_types.insert(name, type_name::<S>()) {
-            Some(other) => {
-                Err(format!("`{other}` is stored as {name:?} too: rename the newer `#[durable]`").into())
-            }
+            Some(other) => Err(format!(
+                "`{other}` is stored as {name:?} too: rename the newer `#[record]` or `#[durable]`"
+            )
+            .into()),
             None => Ok(()),
         }
     }

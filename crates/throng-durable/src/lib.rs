@@ -33,6 +33,7 @@ mod planted_fault;
 mod process;
 mod query;
 mod random;
+pub mod records;
 mod retention;
 mod schema;
 mod server;
@@ -78,6 +79,7 @@ pub mod __private {
             exact_json::to_exact_json,
             files::{FILE_ERASURES, FILE_OWNERS, FILES, FileKey, OWNED_FILES},
             json::{decode as to_json, hexadecimal},
+            references::Relations,
         },
         inspect::{
             contents::{Holder, content_of},

@@ -1,6 +1,6 @@
-//! The derives `Message` and `Part`, and the attributes `server` and `durable` of Throng.
+//! The derives and attributes of Throng.
 //!
-//! They only save typing: everything can be written by hand.
+//! Those of servers and parts only save typing: their code can be written by hand.
 //!
 //! Use them through the `throng` crate, which re-exports each beside its trait. The generated code refers to
 //! `::throng`. `#[message(crate = path)]` and `#[server(crate = path)]` set another path, for crates that
@@ -9,6 +9,7 @@
 #![forbid(unsafe_code)]
 
 mod cluster_path;
+mod data;
 mod message;
 mod part;
 mod server;
@@ -100,4 +101,50 @@ pub fn durable(options: TokenStream, block: TokenStream) -> TokenStream {
 pub fn derive_part(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
     part::expand(&input).unwrap_or_else(|error| error.into_compile_error()).into()
+}
+
+/// Makes a record of a struct, which also needs `Clone`, `Serialize`, `Deserialize` and `#[record("name")]`.
+///
+/// A field can have `#[record(unique)]` and `#[record(created_at)]`. One with an `Id` needs
+/// `#[record(on_delete = delete)]`, `clear` or `keep`. `docs/reference/records.md` has all options.
+#[proc_macro_derive(Record, attributes(record))]
+pub fn derive_record(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    data::expand_record(&input).unwrap_or_else(|error| error.into_compile_error()).into()
+}
+
+/// Gives a record the methods of this block that are marked `#[call]` or `#[cast]`.
+///
+/// They are written as those of `#[durable]`, and the callers of `Order` import the trait
+/// `DurableOrderClient`. A method without `self` creates the record: it returns `Self` or a `Result` of it.
+/// In this block, `Ctx<Self>` stands for `Ctx<RecordServer<Self>>`.
+#[proc_macro_attribute]
+pub fn methods(options: TokenStream, block: TokenStream) -> TokenStream {
+    let block = parse_macro_input!(block as ItemImpl);
+    server::expand_methods(options.into(), block).into()
+}
+
+/// Lets a type be an item of a record's collection. A field with an `Id` needs `#[record(on_delete = …)]`.
+#[proc_macro_derive(Item, attributes(record))]
+pub fn derive_item(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    data::expand_item(&input).unwrap_or_else(|error| error.into_compile_error()).into()
+}
+
+/// Gives a record or an item a table, with a column for each field.
+///
+/// A field can have `#[table(index)]`, `tenant`, `skip`, `flatten` and `column = "TYPE"`.
+/// `docs/reference/records.md` has all options.
+#[proc_macro_derive(Table, attributes(record, table))]
+pub fn derive_table(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    data::expand_table(&input).unwrap_or_else(|error| error.into_compile_error()).into()
+}
+
+/// Gives a type a column: `ENUM` for plain variants, that of its value for a newtype, and `JSON` for a
+/// struct.
+#[proc_macro_derive(Column, attributes(record))]
+pub fn derive_column(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    data::expand_column(&input).unwrap_or_else(|error| error.into_compile_error()).into()
 }

@@ -1,17 +1,19 @@
 //! Defines a mirror.
 
-use std::{fmt, path::Path, sync::Arc};
+use std::{any::type_name, fmt, marker::PhantomData, path::Path, sync::Arc};
 
 use serde::de::DeserializeOwned;
 use throng_durable::{
     __private::Followed,
     Durable, Persist,
     queries::{Collection, Storable},
+    records::{Record, RecordServer, Records},
 };
 
 use crate::{
     Mirror,
     definition::{Definition, Functions},
+    derived::{KeyColumns, Layout, Owner, Table, Values},
     rows::{Rows, Source},
     schema::Schema,
 };
@@ -26,6 +28,10 @@ const NAME_BYTES_MAX: usize = 64;
 pub struct MirrorBuilder {
     name: String,
     schema: String,
+    /// The derived tables, or their mistakes.
+    derived: Vec<Result<Arc<Layout>, String>>,
+    /// The names of the records whose tables have a tenant.
+    with_tenants: Vec<&'static str>,
     version: u32,
     sources: Vec<Source>,
     functions: Functions,
@@ -44,10 +50,99 @@ impl MirrorBuilder {
         MirrorBuilder {
             name: name.to_owned(),
             schema: schema.to_owned(),
+            derived: Vec::new(),
+            with_tenants: Vec::new(),
             version: 1,
             sources: Vec::new(),
             functions: Functions::default(),
         }
+    }
+
+    /// Adds the table of a kind of records. It has their name, the column `id`, and a column for each field.
+    ///
+    /// ```
+    /// use serde::{Deserialize, Serialize};
+    /// use throng::mirror::{Mirror, MirrorBuilder, Table};
+    /// use throng::records::{Record, Records};
+    ///
+    /// #[derive(Clone, Serialize, Deserialize, Record, Table)]
+    /// #[record("articles")]
+    /// struct Article {
+    ///     title: String,
+    ///     #[table(index)] // adds the table `articles_tags (id, value)`
+    ///     tags: Vec<String>,
+    /// }
+    ///
+    /// fn blog(articles: &Records<Article>) -> MirrorBuilder {
+    ///     Mirror::builder("blog", "").records(articles)
+    /// }
+    /// ```
+    pub fn records<T: Record<Key: KeyColumns> + Table>(mut self, records: &Records<T>) -> Self {
+        let keys = vec![("id".to_owned(), T::Key::sql_types())];
+        let owner = Owner { name: T::NAME.to_owned(), keys, needs_tenant: false };
+        self.with_tenants.extend(Layout::has_tenant::<T>().then_some(T::NAME));
+        let Some(layout) = self.add_layout::<T>(&owner) else { return self };
+        self.sources.push(Source {
+            followed: Followed::states(records.durable()),
+            function: Box::new(move |value, rows| {
+                if let (key, Some(record)) = value.to_state::<RecordServer<T>, T::Key>()? {
+                    let mut keys = Values::default();
+                    keys.add(&key);
+                    layout.insert(keys, &record, rows);
+                }
+                Ok(())
+            }),
+        });
+        self
+    }
+
+    /// Adds the table of a record's collection. For the `comments` of an `Article` in `articles`, that is
+    /// `articles_comments`, with the columns `article`, `key`, and one for each field of an item.
+    pub fn collection<T, K, V>(
+        mut self,
+        records: &Records<T>,
+        items: &Collection<RecordServer<T>, K, V>,
+    ) -> Self
+    where
+        T: Record<Key: KeyColumns> + Table,
+        K: Storable + KeyColumns,
+        V: Storable + Table,
+    {
+        let followed = Followed::items(records.durable(), items);
+        let owner = Owner {
+            name: format!("{}_{}", T::NAME, followed.collection.unwrap_or_default()),
+            keys: vec![
+                (snake_case(type_name::<T>()), T::Key::sql_types()),
+                ("key".to_owned(), K::sql_types()),
+            ],
+            needs_tenant: Layout::has_tenant::<T>(),
+        };
+        let Some(layout) = self.add_layout::<V>(&owner) else { return self };
+        self.sources.push(Source {
+            followed,
+            function: Box::new(move |value, rows| {
+                let (key, item_key, item) = value.to_item::<T::Key, K, V>()?;
+                let mut keys = Values::default();
+                keys.add(&key);
+                keys.add(&item_key);
+                layout.insert(keys, &item, rows);
+                Ok(())
+            }),
+        });
+        self
+    }
+
+    /// Gives each record rows in the handwritten tables, such as a text index.
+    pub fn rows<T: Record>(
+        self,
+        records: &Records<T>,
+        insert: impl Fn(&T::Key, &T, &mut Rows) + Send + Sync + 'static,
+    ) -> Self {
+        self.states(records.durable(), move |key, state, rows| {
+            if let Some(record) = state {
+                insert(key, record, rows);
+            }
+        })
     }
 
     /// Gives rows to each stored state of a `Durable`. States are migrated in memory.
@@ -105,14 +200,28 @@ impl MirrorBuilder {
         Ok(Mirror::new(definition, folder.as_ref()))
     }
 
+    fn add_layout<T: Table + 'static>(&mut self, owner: &Owner) -> Option<Arc<Layout>> {
+        self.functions.add(&PhantomData::<T>);
+        let layout = Layout::of::<T>(owner).map(Arc::new);
+        self.derived.push(layout.clone());
+        layout.ok()
+    }
+
     fn check(self) -> Result<Definition, String> {
-        let MirrorBuilder { name, schema, version, sources, functions } = self;
+        let MirrorBuilder { name, schema, derived, with_tenants, version, sources, functions } = self;
         let is_plain = name.bytes().all(|letter| letter.is_ascii_alphanumeric() || b"-_".contains(&letter));
         if !is_plain || !(1..=NAME_BYTES_MAX).contains(&name.len()) {
             return Err(format!("a name has 1 to {NAME_BYTES_MAX} letters, digits, `-` and `_`"));
         }
-        let schema = Arc::new(Schema::check(&schema).map_err(|error| error.to_string())?);
-        let first = &sources.first().ok_or("it has no source: add `states` or `items`")?.followed;
+        // The derived tables come first, because a handwritten index or view may use them.
+        let mut sql = String::new();
+        for layout in derived {
+            let layout = layout?;
+            layout.check_references(&with_tenants)?;
+            sql += &layout.sql();
+        }
+        let schema = Arc::new(Schema::check(&(sql + &schema)).map_err(|error| error.to_string())?);
+        let first = &sources.first().ok_or("it has no source: add `records`, `states` or `items`")?.followed;
         if let Some(other) = sources.iter().find(|source| !source.followed.has_store_of(first)) {
             return Err(format!("{first} and {} are in different stores", other.followed));
         }
@@ -131,4 +240,16 @@ impl fmt::Debug for MirrorBuilder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("MirrorBuilder").field(&self.name).finish()
     }
+}
+
+/// `line_item` for `shop::LineItem`.
+fn snake_case(type_name: &str) -> String {
+    let mut name = String::new();
+    for letter in type_name.rsplit("::").next().unwrap_or_default().chars() {
+        if letter.is_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.extend(letter.to_lowercase());
+    }
+    name
 }

@@ -19,6 +19,7 @@ mod datum;
 mod decimal;
 mod declared;
 mod definition;
+mod derived;
 mod file;
 mod follower;
 mod lexer;
@@ -33,14 +34,18 @@ mod status;
 mod time;
 mod versions;
 
+#[doc(inline)]
+pub use throng_macros::{Column, Table};
+
 pub use self::{
     builder::{MirrorBuilder, MirrorError},
+    derived::{Column, KeyColumns, Table},
     mirror::{Mirror, MirrorServer},
     query::{SqlQuery, SqlRows},
     rows::Rows,
 };
 
-/// For the console, and for `query!`. Not public API: it may change in any release.
+/// For the console, and for the macros. Not public API: it may change in any release.
 #[doc(hidden)]
 pub mod __private {
     pub use inventory;
@@ -49,6 +54,7 @@ pub mod __private {
         backup_check::SourceGaps,
         console::{ResultSet, StartedMirror},
         declared::{Argument, Declaration, DeclaredQuery},
+        derived::{ColumnOf, ForeignColumn, TableDescription, Values, enum_type},
         query::RowType,
     };
 }

@@ -65,7 +65,7 @@ impl Rows {
         self.insert_datum(table, Datum::of(&values));
     }
 
-    fn insert_datum(&mut self, name: &str, values: Result<Datum, String>) {
+    pub(crate) fn insert_datum(&mut self, name: &str, values: Result<Datum, String>) {
         let mut extent = Extent { table: self.schema.index_of(name), tenant: None };
         let row = match (extent.table, values) {
             (None, _) => Err(Misfit::Type("the schema has no such table".to_owned())),

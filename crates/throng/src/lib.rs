@@ -13,6 +13,8 @@ pub mod prelude;
 #[cfg(feature = "durable")]
 pub mod queries;
 #[cfg(feature = "durable")]
+pub mod records;
+#[cfg(feature = "durable")]
 pub mod store;
 #[cfg(feature = "durable")]
 pub mod tables;

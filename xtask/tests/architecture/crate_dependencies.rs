@@ -36,7 +36,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-web",
         ],
     ),
-    ("throng-mirror", &["throng-durable", "throng-runtime", "throng-store"]),
+    ("throng-mirror", &["throng-durable", "throng-macros", "throng-runtime", "throng-store"]),
     ("throng-backup", &["throng-config", "throng-durable", "throng-runtime"]),
     (
         "throng-console",

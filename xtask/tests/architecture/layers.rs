@@ -16,7 +16,7 @@ const LAYERS: [(&str, &[&str]); 5] = [
         "throng-durable",
         &[
             "inspect",
-            "events",
+            "events records",
             "host",
             "context erasure",
             "query",
@@ -82,7 +82,7 @@ const LAYERS: [(&str, &[&str]); 5] = [
             "query follower",
             "state",
             "file versions",
-            "definition",
+            "definition derived",
             "rows statement",
             "schema",
             "connection",

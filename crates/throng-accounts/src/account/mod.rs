@@ -6,7 +6,9 @@ mod indexes;
 pub(crate) mod messages;
 pub(crate) mod state;
 
-use throng_durable::{Durable, DurableCtx, DurableOptions, Persist, Store, queries::AnyIndex};
+use throng_durable::{
+    __private::Relations, Durable, DurableCtx, DurableOptions, Persist, Store, queries::AnyIndex,
+};
 use throng_live::SocketId;
 use throng_pubsub::PubSub;
 use throng_runtime::{Ctx, Exit, GenServer, Init};
@@ -51,6 +53,7 @@ impl<P: Profile> Persist for Account<P> {
     type State = AccountState<P>;
     const INDEXES: &'static [&'static dyn AnyIndex<Self>] = Self::USED_INDEXES;
     const REMOVED: &'static [&'static str] = P::REMOVED;
+    const RELATIONS: Relations = Relations { is_target: true, ..Relations::NONE };
 
     fn state(&self) -> &AccountState<P> {
         &self.state

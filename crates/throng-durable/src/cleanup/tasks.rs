@@ -13,7 +13,7 @@ use crate::{
     event_log::WrittenFeeds,
     format::{
         self, CLEANUP, Cleanup, EXPIRY, Expiry, ExpiryKey, FAILING, ITEMS, KeyedReply, MESSAGES, MessageKey,
-        PROCESSES, REPLIES, Record, name_prefix, process_key, process_prefix,
+        PROCESSES, REPLIES, Record, name_prefix, process_key, process_prefix, references::CREATION_KEY,
     },
     process::Namespace,
     store::{Entry, Revision, Scan, Space, Store, StoreError, Transaction},
@@ -36,18 +36,27 @@ pub(crate) fn wake(namespace: &Namespace) {
 }
 
 pub(crate) async fn run(namespace: Arc<Namespace>) {
+    repeat(&namespace, &namespace.extension::<CleanupWakeup>().0, || finish_or_warn(&namespace)).await;
+}
+
+/// Runs passes on the first host, and on a host that was woken. A pass returns whether no task is left.
+pub(crate) async fn repeat<F: Future<Output = bool>>(
+    namespace: &Arc<Namespace>,
+    wakeup: &Notify,
+    pass: impl Fn() -> F,
+) {
     let mut has_own_task = false;
     let mut unfinished_passes = 0;
     loop {
         let is_done = match namespace.host() {
             Some(host) if !has_own_task && !host.is_first() => host.is_settled(),
-            _ => finish_or_warn(&namespace).await,
+            _ => pass().await,
         };
         has_own_task &= !is_done;
         unfinished_passes = if is_done { 0 } else { unfinished_passes + 1 };
         let wait =
             if is_done { INTERVAL } else { Backoff::new(RETRY_PAUSE, INTERVAL).delay(unfinished_passes) };
-        has_own_task |= timeout(wait, namespace.extension::<CleanupWakeup>().0.notified()).await.is_ok();
+        has_own_task |= timeout(wait, wakeup.notified()).await.is_ok();
     }
 }
 
@@ -97,7 +106,7 @@ pub(crate) async fn commit(store: &Store, transaction: Transaction) -> Result<()
 }
 
 /// After a conflict, another node has finished the task, or the next pass finds it.
-pub(super) async fn remove_task(store: &Store, last: Transaction, task: &Entry) -> Result<(), StoreError> {
+pub(crate) async fn remove_task(store: &Store, last: Transaction, task: &Entry) -> Result<(), StoreError> {
     match commit(store, with_removal(last, &CLEANUP, task)).await {
         Err(StoreError::Conflict) => Ok(()),
         result => result,
@@ -125,9 +134,17 @@ async fn finish(store: &Store, task: &Entry) -> Result<bool, StoreError> {
         Some((kind, id, Cleanup::Events)) => {
             return Ok(events::try_finish(store, kind, id, task).await?.is_empty());
         }
-        None => {}
+        // The cascade finishes it. But an operator's command cannot tell a record from another process.
+        Some((name, _, Cleanup::References)) if is_no_target(store, name) => {
+            remove_task(store, Transaction::new(), task).await?;
+        }
+        Some((.., Cleanup::References)) | None => {}
     }
     Ok(true)
+}
+
+fn is_no_target(store: &Store, name: &str) -> bool {
+    Namespace::running(store, name).is_some_and(|running| !running.server.relations.is_target)
 }
 
 /// Removes the cleared record, or leaves that to the sweeper while it has calls.
@@ -187,6 +204,8 @@ async fn remove_replies(store: &Store, name: &str, key: &str, before: Revision) 
     let mut has_unknown_expiry = false;
     remove(replies(), |removals, reply| match expiry_of(reply) {
         _ if reply.revision >= before => removals,
+        // It has no data, and keeps a repeated request from creating the record again (U117).
+        _ if reply.key[prefix.len()..] == *CREATION_KEY.as_bytes() => removals,
         Some(expiry) => with_removal(removals, &REPLIES, reply).remove(&EXPIRY, expiry),
         None => {
             has_unknown_expiry = true;

@@ -7,6 +7,7 @@ mod tables;
 mod turn;
 mod unknown_fields;
 
+pub(crate) use self::collection::Access;
 pub use self::{
     collection::{ItemRange, Items},
     commit_part::{CommitPart, part_with_cause},

@@ -30,7 +30,7 @@ impl<S: Persist> ServerGate<S> for OutputGate {
             (before, turn.needs_encoding(), turn.is_deleted, turn.refused_message())
         };
         if let Some(message) = refused {
-            if has_new_defaults(self.namespace.node()) {
+            if S::IS_RECORD || has_new_defaults(self.namespace.node()) {
                 return Ok(undo(self, server, ctx, &before)?);
             }
             if self.lock().session.has_requests() || has_changed(server, &before) {
@@ -70,7 +70,7 @@ fn save<S: Persist>(
             state = Some(StoredState { version: S::VERSION, bytes: before });
         }
     }
-    let changed = state.map(|state| unknown_fields::add(gate, state)).transpose()?;
+    let changed = state.map(|state| unknown_fields::add::<S>(gate, state)).transpose()?;
     gate.finish_turn(changed);
     Ok(())
 }

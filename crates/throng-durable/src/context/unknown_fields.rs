@@ -18,11 +18,14 @@ pub(super) fn find<S: Persist>(gate: &OutputGate, stored: &[u8], known: &[u8]) {
 }
 
 /// Adds the unknown fields to a state that is about to be saved, and reports those that it loses.
-pub(super) fn add(gate: &OutputGate, mut stored: StoredState) -> Result<ChangedState, DurableError> {
+pub(super) fn add<S: Persist>(
+    gate: &OutputGate,
+    mut stored: StoredState,
+) -> Result<ChangedState, DurableError> {
     let known = stored.bytes.clone();
     let unknown = gate.lock().unknown_fields.take();
     match unknown {
-        Some(mut unknown) if has_new_defaults(gate.namespace.node()) => {
+        Some(mut unknown) if S::IS_RECORD || has_new_defaults(gate.namespace.node()) => {
             stored.bytes = unknown.add_to(&known).into();
             check_state_size(&stored.bytes)?;
             warn_of_loss(gate, &unknown.take_lost());

@@ -39,12 +39,19 @@ const SUBJECTS: &[&str] = &[
     "the size of an item in bytes",
     DUPLICATE,
     ERASED,
+    NOT_FOUND,
+    ALREADY_EXISTS,
+    MISSING_TARGET,
 ];
 
 /// Release 0.1.2 lacks the variant `Duplicate`, so it travels as `Unstorable` with this subject.
 const DUPLICATE: &str = "a duplicate";
 /// The same for the variant `Erased`.
 const ERASED: &str = "a command for an erased aggregate";
+/// The same for the errors of records, which release 0.1.4 lacks.
+const NOT_FOUND: &str = "a call to a missing record";
+const ALREADY_EXISTS: &str = "a second record with one key";
+const MISSING_TARGET: &str = "a reference to a missing record";
 
 /// With the alias, serde does not try to borrow the text.
 type Subject = &'static str;
@@ -105,6 +112,11 @@ enum DurableErrorForm {
         index: Arc<str>,
     },
     Erased,
+    NotFound,
+    AlreadyExists,
+    MissingTarget {
+        field: Arc<str>,
+    },
     TableRefused {
         cause: Arc<str>,
     },
@@ -194,13 +206,7 @@ impl From<&Exit> for Reason {
             }
             Exit::Error(error) => match (error.downcast_ref().cloned(), error.downcast_ref().cloned()) {
                 (Some(error), _) => Reason::Store(WireStoreError(error)),
-                (_, Some(DurableError::Duplicate { index })) => {
-                    Reason::Durable(DurableError::Unstorable { what: DUPLICATE, cause: index })
-                }
-                (_, Some(error @ DurableError::Erased)) => {
-                    Reason::Durable(DurableError::unstorable(ERASED, error))
-                }
-                (_, Some(error)) => Reason::Durable(error),
+                (_, Some(error)) => Reason::Durable(to_released(error)),
                 // The receiver's `Exit` adds the prefix again.
                 (None, None) => {
                     let text = exit.to_string();
@@ -224,14 +230,37 @@ impl From<Reason> for Exit {
             Reason::Timeout => Exit::Timeout,
             Reason::Panic { message, location } => Exit::Panic(Arc::new(Panic::new(message, location))),
             Reason::Store(WireStoreError(error)) => error.into(),
-            Reason::Durable(DurableError::Unstorable { what: DUPLICATE, cause }) => {
-                DurableError::Duplicate { index: cause }.into()
-            }
-            Reason::Durable(DurableError::Unstorable { what: ERASED, .. }) => DurableError::Erased.into(),
-            Reason::Durable(error) => error.into(),
+            Reason::Durable(error) => from_released(error).into(),
             Reason::Error(text) => Exit::boxed(text),
             Reason::Other(text) => Exit::other(text),
         }
+    }
+}
+
+/// Replaces the variants that an earlier release lacks.
+fn to_released(error: DurableError) -> DurableError {
+    match error {
+        DurableError::Duplicate { index } => DurableError::Unstorable { what: DUPLICATE, cause: index },
+        DurableError::Erased => DurableError::unstorable(ERASED, error),
+        DurableError::NotFound => DurableError::unstorable(NOT_FOUND, error),
+        DurableError::AlreadyExists => DurableError::unstorable(ALREADY_EXISTS, error),
+        DurableError::MissingTarget { field } => {
+            DurableError::Unstorable { what: MISSING_TARGET, cause: field }
+        }
+        other => other,
+    }
+}
+
+fn from_released(error: DurableError) -> DurableError {
+    match error {
+        DurableError::Unstorable { what: DUPLICATE, cause } => DurableError::Duplicate { index: cause },
+        DurableError::Unstorable { what: ERASED, .. } => DurableError::Erased,
+        DurableError::Unstorable { what: NOT_FOUND, .. } => DurableError::NotFound,
+        DurableError::Unstorable { what: ALREADY_EXISTS, .. } => DurableError::AlreadyExists,
+        DurableError::Unstorable { what: MISSING_TARGET, cause } => {
+            DurableError::MissingTarget { field: cause }
+        }
+        other => other,
     }
 }
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use futures_util::{StreamExt, stream};
 
-use super::{EraseError, ProjectorWait, erase_if, keeper::RequiredEntry};
+use super::{EraseError, ProjectorWait, cascade, erase_if, keeper::RequiredEntry};
 use crate::{
     process::Namespace,
     query::{EncodedPage, IndexReader, QueryError},
@@ -34,6 +34,7 @@ pub(crate) async fn erase_all(
     };
     for _ in 0..PASSES_MAX {
         if erase_pages(reader.clone(), &mut count).await? {
+            cascade::finish_erasures(namespace, None).await?;
             return Ok(erased);
         }
     }

@@ -22,6 +22,8 @@ pub(crate) struct Erasure<'a> {
     pub(crate) name: &'a str,
     pub(crate) key: &'a str,
     pub(crate) is_aggregate: bool,
+    /// Whether records may refer to the key.
+    pub(crate) is_target: bool,
     /// The call is logged until this time, so that a late copy erases no later state.
     pub(crate) call: Option<(&'a Origin, Timestamp)>,
     /// It is missing if this node does not run the `Durable`.
@@ -78,6 +80,9 @@ impl Erasure<'_> {
             .put(&CLEANUP, task_key, flag);
         for Timer { due, id } in timers.into_values() {
             transaction = transaction.remove(&MESSAGES, MessageKey { due, id, key: key.into() }.encode(name));
+        }
+        if self.is_target {
+            transaction = transaction.put(&CLEANUP, Cleanup::references_key(name, key), Cleanup::ERASED);
         }
         if self.is_aggregate {
             transaction = self.with_marker(transaction, events::feed_of(store, name, key).await?);

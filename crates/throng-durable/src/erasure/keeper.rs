@@ -45,8 +45,8 @@ pub(crate) async fn answer_erasure(
         name: &namespace.name,
         key: &queue.key,
         notices: Some(&namespace.notices),
-
         is_aggregate: namespace.settings.read().is_aggregate,
+        is_target: namespace.server.relations.is_target,
         call: call.origin.as_ref().map(|origin| (origin, expiry(&call, namespace.latest_time()))),
     };
     let erased = tokio::time::timeout(remaining, commit_if(erasure, &call.payload.body)).await;

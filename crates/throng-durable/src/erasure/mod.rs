@@ -7,13 +7,15 @@
 //! For an aggregate, the same transaction appends the marker, and the record stays for good.
 
 mod all;
+pub(crate) mod cascade;
 mod commit;
 mod error;
 mod keeper;
+mod referrers;
 
 use std::{sync::Arc, time::Duration};
 
-use futures_util::{TryFutureExt, future::BoxFuture};
+use futures_util::future::BoxFuture;
 use serde::de::IgnoredAny;
 use throng_runtime::{Backoff, CallError, Target};
 use tokio::time::{Instant, sleep};
@@ -97,7 +99,8 @@ pub async fn erase_key(store: &Store, name: &str, key: &str, force: bool) -> Res
         );
         return Err(StoreError::invalid(reason).into());
     }
-    Erasure { store, name, key: &key, is_aggregate, call: None, notices: None }.commit().await?;
+    let is_target = !is_aggregate && !referrers::stored_indexes(store).await?.is_empty();
+    Erasure { store, name, key: &key, is_aggregate, is_target, call: None, notices: None }.commit().await?;
     finish(store, name, &key, is_aggregate.then_some(wait)).await
 }
 
@@ -106,10 +109,13 @@ pub(crate) fn erase(
     key: Result<String, String>,
     wait: ProjectorWait,
 ) -> BoxFuture<'static, Result<(), EraseError>> {
-    Box::pin(erase_if(namespace, key, wait, None).map_ok(drop))
+    Box::pin(async move {
+        erase_if(namespace.clone(), key.clone(), wait, None).await?;
+        cascade::finish_erasures(&namespace, key.ok().as_deref()).await
+    })
 }
 
-/// Returns false, and erases nothing, if the key no longer has the entry.
+/// Returns false, and erases nothing, if the key no longer has the entry. It leaves the key's dependants.
 fn erase_if(
     namespace: Arc<Namespace>,
     key: Result<String, String>,
@@ -125,7 +131,10 @@ fn erase_if(
         }
         // The keeper would hold up the key for as long as a shard is down.
         let Namespace { store, name, .. } = &*namespace;
-        Erasure { store, name, key: &key, is_aggregate, call: None, notices: None }.flush_posts().await?;
+        let is_target = namespace.server.relations.is_target;
+        Erasure { store, name, key: &key, is_aggregate, is_target, call: None, notices: None }
+            .flush_posts()
+            .await?;
         let via = DurableVia::<()>::new(namespace.clone(), Ok(key.to_string()));
         let body = entry.map(|entry| format::encode(&entry)).unwrap_or_default();
         let payload = namespace.server.erase_payload(body.into());

@@ -17,6 +17,8 @@ pub(crate) enum Cleanup {
     Items,
     /// The events of an erased aggregate.
     Events,
+    /// The references to a deleted record. Release 0.1.4 leaves such a task alone.
+    References,
 }
 
 /// The start of the keys of a process's items, replies and cleanup tasks.
@@ -66,6 +68,12 @@ impl Cleanup {
     pub(crate) const TIMERS_UNKNOWN: &[u8] = b"t";
     /// The value of an `Events` that waits for no projector.
     pub(crate) const FORCED: &[u8] = b"f";
+    /// The value of a `References` whose record was erased, so that its dependants are erased too.
+    pub(crate) const ERASED: &[u8] = b"e";
+
+    pub(crate) fn references_key(name: &str, key: &str) -> Vec<u8> {
+        [&process_prefix(name, key)[..], b"r"].concat()
+    }
 
     pub(crate) fn events_key(kind: &str, id: &str) -> Vec<u8> {
         [&process_prefix(kind, id)[..], b"e"].concat()
@@ -77,6 +85,7 @@ impl Cleanup {
         match split_name(rest)? {
             (key, []) => Some((name, key, Cleanup::Erasure)),
             (key, b"e") => Some((name, key, Cleanup::Events)),
+            (key, b"r") => Some((name, key, Cleanup::References)),
             (key, generation) if generation.len() == Generation::BYTES => Some((name, key, Cleanup::Items)),
             _ => None,
         }

@@ -18,7 +18,7 @@
 //! | `throng.lists` | `name 0 key` | [`ProcessList`] |
 //! | `throng.indexes` | `name 0 index` | [`IndexRecord`] |
 //! | `throng.items` | `name 0 key 0 generation collection 0 value` | the item |
-//! | `throng.cleanup` | `name 0 key 0 generation`, `name 0 key 0 'e'`, or `name 0 key 0` | empty, or a flag: a [`Cleanup`] |
+//! | `throng.cleanup` | `name 0 key 0 generation`, `name 0 key 0 'e'`, `name 0 key 0 'r'`, or `name 0 key 0` | empty, or a flag: a [`Cleanup`] |
 //! | `throng.removed` | the position of an erased event | two bytes of its [fingerprint](Checkpoint) |
 //! | `throng.events`, with a feed | `name 0 key 0 version` | [`EventRecord`]. The state of its process is a [`StreamHead`] |
 //! | `throng.layouts` | `name` | the [`Layout`] of its events |
@@ -41,6 +41,7 @@ pub(crate) mod json;
 mod keys;
 mod projections;
 mod records;
+pub(crate) mod references;
 mod slots;
 
 use serde::{Serialize, de::DeserializeOwned};

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use super::{permanent, registration};
 use crate::{
     cleanup::{sweeper, tasks},
+    erasure::cascade,
     indexes::builder,
     lease::Watcher,
     messages::{Deliverer, DeliveryClaim, scanner},
@@ -28,7 +29,7 @@ const RELEASE_TIME: Duration = Duration::from_millis(750);
 /// The process of a [`Durable`](crate::Durable) in a supervision tree. Its processes run while it does.
 pub struct DurableHost {
     namespace: Arc<Namespace>,
-    /// The deliverer, the sweeper, the starter, the scanner, and the builder of indexes.
+    /// The deliverer, the sweeper, the starter, the cascade, the scanner, and the builder of indexes.
     workers: Vec<ProcessId>,
     _watcher: Option<Arc<Watcher>>,
     /// The process of the distribution. It works during the drain.
@@ -78,6 +79,9 @@ impl GenServer for DurableHost {
             spawn_worker(&namespace, "sweeper", sweep, ctx),
             spawn_worker(&namespace, "starter", start, ctx),
         ];
+        if namespace.server.relations.is_target {
+            workers.push(spawn_worker(&namespace, "cascade", cascade::run, ctx));
+        }
         if namespace.is_distributed() {
             workers.push(spawn_worker(&namespace, "scanner", scanner::run, ctx));
         }

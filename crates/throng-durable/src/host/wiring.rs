@@ -12,7 +12,7 @@ use super::{
 use crate::{
     cleanup::{sweeper, tasks::CleanupWakeup},
     distribution::Workers,
-    erasure::{answer_erasure, load_after_erasure},
+    erasure::{answer_erasure, cascade::CascadeWakeup, load_after_erasure},
     format::{Blob, IndexId},
     indexes::{commit::ListWriter, readiness::Indexes, report},
     messages::{
@@ -40,6 +40,7 @@ pub(super) fn new_namespace(
         Box::new(Registries::default()),
         Box::new(Registration::default()),
         Box::new(CleanupWakeup::default()),
+        Box::new(CascadeWakeup::default()),
         Box::new(ScannerWakeup::default()),
         Box::new(StarterWakeup::default()),
     ];

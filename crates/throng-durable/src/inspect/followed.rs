@@ -31,7 +31,8 @@ pub struct Followed {
     pub name: Arc<str>,
     /// Its `Persist::VERSION`.
     pub version: u32,
-    collection: Option<&'static str>,
+    /// The name of the collection, if it follows items.
+    pub collection: Option<&'static str>,
     namespace: Arc<Namespace>,
 }
 

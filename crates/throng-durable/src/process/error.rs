@@ -8,7 +8,8 @@ use crate::table::SharedTableError;
 
 /// Why a durable process cannot load its state, or save what a handler did.
 ///
-/// The process ends with it as its exit reason, and the stored state stays as it was.
+/// The stored state stays as it was. The process ends with it as its exit reason, unless a record has only
+/// refused a call.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DurableError {
@@ -84,6 +85,18 @@ pub enum DurableError {
     /// The aggregate was [erased](crate::events::Aggregates::erase).
     #[error("the aggregate was erased, and takes no further commands; use another id")]
     Erased,
+    /// No [record](crate::records) has this key: it was never created, or it was deleted.
+    #[error("the record does not exist")]
+    NotFound,
+    /// A [record](crate::records) cannot be created, because one has its key already.
+    #[error("the record exists already")]
+    AlreadyExists,
+    /// The handler has added a reference to a [record](crate::records) that does not exist.
+    #[error("the field `{field}` refers to a record that does not exist")]
+    MissingTarget {
+        /// The name of the field.
+        field: Arc<str>,
+    },
     /// A shared table refuses a write of the handler.
     #[error("the handler cannot write to a shared table: {cause}")]
     TableRefused {

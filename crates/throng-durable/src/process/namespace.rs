@@ -28,7 +28,7 @@ use super::{
     trace::Tracer,
 };
 use crate::{
-    format::{Blob, IndexId, MessageId, StoredState},
+    format::{Blob, IndexId, MessageId, StoredState, references::Relations},
     planted_fault::PlantedFault,
     random::ascending_id,
     schema::DeclaredCollection,
@@ -64,6 +64,7 @@ pub(crate) struct ServerType {
     pub(crate) indexes: Vec<IndexId>,
     pub(crate) collections: Vec<DeclaredCollection>,
     pub(crate) key_type: TypeId,
+    pub(crate) relations: Relations,
 }
 
 pub(crate) struct Namespace {
@@ -210,6 +211,14 @@ impl Namespace {
         let all = node_local::<NodeNamespaces>(store.node()).0.lock().clone();
         let is_wanted = |found: &Arc<Namespace>| found.store.is_same(store) && found.directory.is_open();
         all.iter().filter_map(Weak::upgrade).filter(is_wanted).collect()
+    }
+
+    /// The latest namespace of each name on a store's node, also if it has not started yet.
+    pub(crate) fn all_declared(store: &Store) -> BTreeMap<Arc<str>, Arc<Namespace>> {
+        let all = node_local::<NodeNamespaces>(store.node()).0.lock().clone();
+        let of_store = all.iter().filter_map(Weak::upgrade).filter(|found| found.store.is_same(store));
+        let declared = of_store.chain(Namespace::all_running(store));
+        declared.map(|namespace| (namespace.name.clone(), namespace)).collect()
     }
 
     /// The state that a higher layer keeps with this `Durable`.

@@ -66,7 +66,7 @@ impl IndexReader {
         })
     }
 
-    pub(super) fn fix(&mut self, alternatives: &[Vec<u8>]) -> Result<(), QueryError> {
+    pub(crate) fn fix(&mut self, alternatives: &[Vec<u8>]) -> Result<(), QueryError> {
         self.selection.fix(alternatives)?;
         self.check_branches(|index, fixed| index.check_parts(fixed, &[]))?;
         self.check_branches(|index, fixed| index.check_order(fixed, [&Bound::Unbounded; 2]))
@@ -142,7 +142,7 @@ impl IndexReader {
         })
     }
 
-    pub(super) async fn wait_until_ready(&self) -> Result<(), QueryError> {
+    pub(crate) async fn wait_until_ready(&self) -> Result<(), QueryError> {
         let Namespace { name, store, directory, .. } = &*self.namespace;
         let indexes = self.namespace.indexes();
         let deadline = Instant::now() + READY_WAIT;

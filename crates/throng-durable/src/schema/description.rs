@@ -9,6 +9,7 @@ use super::{
     ProcessTypes, Schema, TracedTypes,
     jobs::{JobPart, JobTypes},
 };
+use crate::format::references::REFERENCES_INDEX;
 
 /// What the program has added to the types of its store.
 #[derive(Clone, Default)]
@@ -86,7 +87,8 @@ fn indexes_and_collections(durable: &str, types: &ProcessTypes) -> Vec<Item> {
         Item { kind, name: format!("{durable}/{name}"), parts, versions: None }
     };
     let mut items = Vec::new();
-    for index in &types.indexes {
+    // Deletions wait for the index of references by themselves, so each change of it is safe.
+    for index in types.indexes.iter().filter(|index| index.id.name != REFERENCES_INDEX) {
         let label = format!("{}{}", index.id.version, if index.id.is_unique { ".unique" } else { "" });
         items.push(item(ItemKind::Index, &index.id.name, &label, index.traced));
     }

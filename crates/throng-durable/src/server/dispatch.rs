@@ -27,7 +27,7 @@ use crate::{
     store::{Bottleneck, Store, StoreError, Transaction},
 };
 
-type HandlerFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
+pub(crate) type HandlerFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
 /// Decodes a message of one type, and runs its handler. The number is that of its call, if it is one.
 pub(crate) type Handle<S> = for<'a> fn(
@@ -63,10 +63,20 @@ pub(crate) fn handle<'a, S: Handler<M>, M: DurableMessage>(
     body: &[u8],
     number: Option<u64>,
 ) -> Result<HandlerFuture<'a>, throng_codec::Error> {
-    let message: M = stored::decode(body)?;
+    Ok(Box::pin(run::<S, M>(server, ctx, gate, stored::decode(body)?, number)))
+}
+
+/// Runs the handler of a decoded message, and gives its reply to the gate.
+pub(crate) fn run<'a, S: Handler<M>, M: DurableMessage>(
+    server: &'a mut S,
+    ctx: &'a mut Ctx<S>,
+    gate: Arc<OutputGate>,
+    message: M,
+    number: Option<u64>,
+) -> impl Future<Output = ()> + Send + 'a {
     let is_open = caller_probe(gate.clone(), number);
     let forward = reply_forwarder::<M::Reply>(gate, number, ctx.id(), undoable::<M>());
-    Ok(Box::pin(handle_forwarded(server, ctx, message, is_open, forward)))
+    handle_forwarded(server, ctx, message, is_open, forward)
 }
 
 /// This closure and the next are outside `handle`, where they would be compiled for each message.

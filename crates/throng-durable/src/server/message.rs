@@ -122,6 +122,19 @@ impl<S: DurableServer> AcceptedMessages<S> {
         self.add_as::<M, M, M::Reply>()
     }
 
+    /// Accepts a message that needs another dispatch. Throng's own messages are not in the lock file.
+    pub(crate) fn add_with<M: DurableMessage>(&mut self, handle: Handle<S>, is_locked: bool)
+    where
+        S: Handler<M>,
+    {
+        self.add::<M>();
+        *self.handlers.last_mut().expect("it was just added") = (M::NAME, handle);
+        if !is_locked {
+            #[cfg(feature = "schema")]
+            self.types.parts.retain(|part| part.label != M::NAME);
+        }
+    }
+
     /// Accepts a message that wraps the application's arguments and reply. The lock file has only those.
     #[cfg_attr(
         not(feature = "schema"),

@@ -8,7 +8,7 @@ use throng_runtime::__private::catch;
 
 use super::{collection::AnyCollection, index::AnyIndex, message::DurableServer};
 use crate::{
-    format::{Blob, StoredState},
+    format::{Blob, StoredState, references::Relations},
     process::DurableError,
 };
 
@@ -52,6 +52,21 @@ pub trait Persist: DurableServer {
     /// Whether the server is its loaded state, as with `#[durable]`.
     #[doc(hidden)]
     const INIT_ONLY_LOADS: bool = false;
+
+    /// Whether the server is that of a record. An `Err` then undoes its handler under all defaults.
+    #[doc(hidden)]
+    const IS_RECORD: bool = false;
+
+    /// What it refers to, and whether others can refer to it.
+    #[doc(hidden)]
+    const RELATIONS: Relations = Relations::NONE;
+
+    /// The type that the lock file has for the state.
+    #[cfg(feature = "schema")]
+    #[doc(hidden)]
+    fn traced_state() -> throng_schema::TracedType {
+        throng_schema::TracedType::with_default::<Self::State>()
+    }
 
     /// The state to save. It is encoded after each handler, and committed if it has changed.
     fn state(&self) -> &Self::State;

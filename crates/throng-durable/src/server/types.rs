@@ -3,7 +3,7 @@
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::key;
 #[cfg(feature = "schema")]
-use throng_schema::{ItemKind, Part, Role, TracedType, Versions};
+use throng_schema::{ItemKind, Part, Role, Versions};
 
 use super::{
     entries::Entries,
@@ -41,7 +41,7 @@ pub(crate) fn of_server<S: Persist, K: Serialize + DeserializeOwned>() -> Proces
             parts: [vec![Part::of::<K>(Role::Key, "")], messages.parts].concat(),
             versions: Some(Versions {
                 role: Role::State,
-                traced: TracedType::with_default::<S::State>(),
+                traced: S::traced_state(),
                 current: S::VERSION,
                 max: S::VERSION_MAX,
                 convert: |version| S::migrate(version, super::Stored(&[])).is_ok(),

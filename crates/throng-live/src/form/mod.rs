@@ -236,6 +236,18 @@ impl<T> Form<T> {
         self.value = None;
     }
 
+    /// Shows the error of a record's field, such as a taken unique value.
+    ///
+    /// # Errors
+    ///
+    /// Returns any other error.
+    #[cfg(feature = "durable")]
+    pub fn show_error(&mut self, error: throng_runtime::CallError) -> Result<(), throng_runtime::CallError> {
+        let refused = throng_durable::records::FieldError::of_call(&error).ok_or(error)?;
+        self.add_error(&refused.field, refused.message);
+        Ok(())
+    }
+
     /// Returns the value, unless the form has an error or is still the empty default.
     pub fn value(&self) -> Option<&T> {
         self.value.as_deref()

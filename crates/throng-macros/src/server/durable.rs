@@ -1,7 +1,7 @@
 //! Generates what a durable process needs to store and retry its messages.
 
 use proc_macro2::TokenStream;
-use quote::{format_ident, quote};
+use quote::{ToTokens, format_ident, quote};
 use syn::LitStr;
 
 use super::{
@@ -12,16 +12,17 @@ use super::{
 impl Server {
     /// The names of the server and its messages, the list of those that it accepts, and the client trait for
     /// its keys.
-    pub(super) fn write_durable(&self, name: &LitStr) -> TokenStream {
+    pub(super) fn write_durable(&self) -> TokenStream {
         let durable = self.options.durable_crate();
-        let server = &self.name;
-        let lints = lints();
         let names = self.methods.iter().map(|method| {
             let message = &method.message;
             let conditions = &method.conditions;
             let is_read_only = method.is_read_only();
             let saves_on_err = method.saves_on_err;
-            let message_name = format!("{}.{}", name.value(), method.name);
+            let message_name = match &self.options.durable {
+                Some(name) => format!("{}.{}", name.value(), method.name).into_token_stream(),
+                None => self.record_message_name(method),
+            };
             quote! {
                 #(#conditions)*
                 impl #durable::DurableMessage for #message {
@@ -31,8 +32,10 @@ impl Server {
                 }
             }
         });
-        let accepted = self.write_accepted();
-        let fields = fields::write(&self.block, &durable);
+        let accepted = match &self.options.durable {
+            Some(name) => self.write_durable_server(name),
+            None => self.write_record_messages(),
+        };
         let addresses = Addresses {
             address: quote!(#durable::DurableAddress),
             call: quote!(#durable::DurableCall),
@@ -41,6 +44,18 @@ impl Server {
         let client = self.write_client(&format_ident!("Durable{}", self.client_name()), &addresses);
         quote! {
             #(#names)*
+            #accepted
+            #client
+        }
+    }
+
+    fn write_durable_server(&self, name: &LitStr) -> TokenStream {
+        let durable = self.options.durable_crate();
+        let server = &self.name;
+        let lints = lints();
+        let accepted = self.write_accepted();
+        let fields = fields::write(&self.block, &durable);
+        quote! {
             #lints
             impl #durable::DurableServer for #server {
                 const NAME: &'static str = #name;
@@ -51,7 +66,6 @@ impl Server {
 
                 #fields
             }
-            #client
         }
     }
 }

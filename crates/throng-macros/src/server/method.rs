@@ -8,7 +8,7 @@ use syn::{
 };
 
 use super::{
-    options::{Mark, message_name},
+    options::{Mark, Options, message_name},
     reply::{Reply, outside_impl},
 };
 
@@ -31,6 +31,8 @@ pub(super) struct Method {
     takes_mut_self: bool,
     pub(super) reply: Reply,
     pub(super) saves_on_err: bool,
+    /// Whether it has no `self`, and returns a new record.
+    pub(super) creates: bool,
 }
 
 pub(super) enum Argument {
@@ -49,7 +51,8 @@ impl Method {
     /// Parses a method and removes its `#[call]` or `#[cast]`; `None` if it has neither.
     ///
     /// A qualified message is named like `Order_place`, which no conventional type is.
-    pub(super) fn take(method: &mut ImplItemFn, server: &Ident, is_qualified: bool) -> Result<Option<Self>> {
+    pub(super) fn take(method: &mut ImplItemFn, server: &Ident, options: &Options) -> Result<Option<Self>> {
+        let is_qualified = options.persist.is_some() || options.is_record;
         let mut marks = method.attrs.extract_if(.., |attribute| is_mark(attribute));
         let Some(mark) = marks.next() else { return Ok(None) };
         if let Some(another) = marks.next() {
@@ -60,9 +63,11 @@ impl Method {
         }
         drop(marks);
         let signature = &method.sig;
-        check_signature(signature)?;
+        let creates = options.is_record && signature.receiver().is_none();
+        check_signature(signature, creates)?;
         let is_call = mark.path().is_ident("call");
-        let reply = Reply::parse(&signature.output, server)?;
+        let parse_reply = if creates { Reply::of_creation } else { Reply::parse };
+        let reply = parse_reply(&signature.output, server)?;
         if !is_call && !reply.is_unit {
             let refusal = "a cast has no reply: return nothing, or use `#[call]`";
             return Err(Error::new_spanned(&signature.output, refusal));
@@ -99,6 +104,7 @@ impl Method {
             ),
             reply,
             saves_on_err,
+            creates,
         }))
     }
 
@@ -173,7 +179,7 @@ fn is_ctx(of: &Type) -> bool {
 }
 
 /// Refuses signatures that no message can have.
-fn check_signature(signature: &Signature) -> Result<()> {
+fn check_signature(signature: &Signature, creates: bool) -> Result<()> {
     let name = &signature.ident;
     if !signature.generics.params.is_empty() {
         let refusal =
@@ -185,6 +191,7 @@ fn check_signature(signature: &Signature) -> Result<()> {
         Some(receiver) => {
             return Err(Error::new_spanned(receiver, "this method must take `&mut self` or `&self`"));
         }
+        None if creates => {}
         None => {
             return Err(Error::new(name.span(), "this method must take `&mut self` or `&self`"));
         }

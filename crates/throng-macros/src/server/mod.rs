@@ -5,14 +5,16 @@ mod fields;
 mod method;
 mod options;
 mod persist;
+mod record;
 mod remote;
 mod reply;
 mod write;
 
 use proc_macro2::TokenStream;
-use quote::ToTokens;
+use quote::{ToTokens, quote};
 use syn::{Error, Ident, ImplItem, ItemImpl, Result, Type, Visibility, parse_quote};
 
+pub(crate) use self::write::lints;
 use self::{method::Method, options::Options};
 
 /// A parsed `#[server]` block.
@@ -36,6 +38,11 @@ pub(crate) fn expand_durable(options: TokenStream, block: ItemImpl) -> TokenStre
     expand_with(Options::parse_durable(options), block)
 }
 
+/// The same for `#[methods]`.
+pub(crate) fn expand_methods(options: TokenStream, block: ItemImpl) -> TokenStream {
+    expand_with(Options::parse_methods(options), block)
+}
+
 fn expand_with(options: Result<Options>, block: ItemImpl) -> TokenStream {
     match options.and_then(|options| Server::parse(options, block.clone())) {
         Ok(server) => server.write(),
@@ -56,7 +63,10 @@ impl Server {
         let mut methods = Vec::new();
         let mut mistakes: Option<Error> = None;
         for method in methods_of(&mut block) {
-            match Method::take(method, &name, options.persist.is_some()) {
+            if options.is_record {
+                record::rewrite_context(method, &name);
+            }
+            match Method::take(method, &name, &options) {
                 Ok(method) => methods.extend(method),
                 Err(error) => match &mut mistakes {
                     Some(mistakes) => mistakes.combine(error),
@@ -73,13 +83,19 @@ impl Server {
         if options.remote.is_some() {
             methods.iter().try_for_each(Method::check_remote_name)?;
         }
-        if options.durable.is_none()
+        if !options.is_durable()
             && let Some(method) = methods.iter().find(|method| method.saves_on_err)
         {
             let refusal = "`save_on_err` is for durable processes; other servers never undo a change";
             return Err(Error::new(method.name.span(), refusal));
         }
         Ok(Self { options, block, name, methods })
+    }
+
+    /// The type that has the handlers.
+    fn handler_type(&self) -> TokenStream {
+        let name = &self.name;
+        if self.options.is_record { quote!(::throng::records::RecordServer<#name>) } else { quote!(#name) }
     }
 
     /// The visibility of the client trait, which includes those of all methods. A method with less visibility

@@ -17,6 +17,8 @@ pub(super) struct Options {
     pub(super) durable: Option<LitStr>,
     /// Only `#[durable]` has these.
     pub(super) persist: Option<PersistOptions>,
+    /// Whether the attribute is `#[methods]`.
+    pub(super) is_record: bool,
 }
 
 impl Options {
@@ -48,6 +50,17 @@ impl Options {
     pub(super) fn parse_durable(tokens: TokenStream) -> Result<Self> {
         let persist: PersistOptions = syn::parse2(tokens)?;
         Ok(Self { durable: Some(persist.server.clone()), persist: Some(persist), ..Self::default() })
+    }
+
+    pub(super) fn parse_methods(tokens: TokenStream) -> Result<Self> {
+        if !tokens.is_empty() {
+            return Err(Error::new_spanned(tokens, "the options of a record belong into `#[record(…)]`"));
+        }
+        Ok(Self { is_record: true, ..Self::default() })
+    }
+
+    pub(super) fn is_durable(&self) -> bool {
+        self.durable.is_some() || self.is_record
     }
 
     /// The path of the crate that has the traits of durable processes.

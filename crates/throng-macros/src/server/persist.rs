@@ -138,7 +138,7 @@ impl Server {
     }
 
     /// `Order::MESSAGE.place(…)`, since the types of messages have no names for users.
-    fn write_constructors(&self) -> TokenStream {
+    pub(super) fn write_constructors(&self) -> TokenStream {
         let server = &self.name;
         let holder = format_ident!("__{server}Messages");
         let lints = lints();

@@ -33,6 +33,29 @@ impl Reply {
         let is_unit = matches!(reply, Type::Tuple(tuple) if tuple.elems.is_empty());
         Ok(Self { of: outside_impl(reply, server), may_halt, is_unit })
     }
+
+    /// A method that creates a record replies with `()` in its place.
+    pub(super) fn of_creation(output: &ReturnType, record: &Ident) -> Result<Self> {
+        let is_record = |of: &Type| is_named(of, "Self") || is_named(of, &record.to_string());
+        let Self { may_halt, .. } = Self::parse(output, record)?;
+        let made = match output {
+            ReturnType::Type(_, returned) if may_halt => result(returned).map(|(made, _)| made),
+            ReturnType::Type(_, returned) => Some(&**returned),
+            ReturnType::Default => None,
+        };
+        match (made, made.and_then(result)) {
+            (Some(made), _) if is_record(made) => Ok(Self { of: quote!(()), may_halt, is_unit: true }),
+            (_, Some((made, error))) if is_record(made) => {
+                let error = outside_impl(error, record);
+                Ok(Self { of: quote!(::core::result::Result<(), #error>), may_halt, is_unit: false })
+            }
+            _ => Err(Error::new_spanned(
+                output,
+                "a method without `self` creates the record: return `Self` or `Result<Self, Error>`, or take \
+                 `&mut self`",
+            )),
+        }
+    }
 }
 
 /// The `T` and `E` of a `Result<T, E>`.

@@ -7,6 +7,7 @@ use syn::{Ident, Visibility};
 use super::{
     Server,
     method::{Argument, Method},
+    record,
 };
 use crate::cluster_path::with_cluster_path;
 
@@ -17,13 +18,14 @@ impl Server {
         let handlers = self.methods.iter().map(|method| self.write_handler(method));
         let client = match &self.options.persist {
             Some(options) => self.write_persist(options),
+            None if self.options.is_record => self.write_constructors(),
             None => self.write_client(&self.client_name(), &Addresses::local(&self.options.krate())),
         };
         let remote = self.options.remote.as_ref().map(|name| {
             with_cluster_path(self.options.krate.as_ref(), |cluster| self.write_remote(name, &cluster))
         });
         let erlang = self.write_erlang();
-        let durable = self.options.durable.as_ref().map(|name| self.write_durable(name));
+        let durable = self.options.is_durable().then(|| self.write_durable());
         quote! {
             #block
             #(#messages)*
@@ -42,7 +44,7 @@ impl Server {
         let lints = lints();
         let reply = &method.reply.of;
         let derives = (!derives.is_empty()).then(|| quote!(#[derive(#(#derives),*)]));
-        let is_encoded = self.options.remote.is_some() || self.options.durable.is_some();
+        let is_encoded = self.options.remote.is_some() || self.options.is_durable();
         let serde = is_encoded.then(|| match self.options.krate {
             Some(_) => quote!(#[derive(::serde::Serialize, ::serde::Deserialize)]),
             None => quote! {
@@ -75,12 +77,12 @@ impl Server {
 
     fn write_handler(&self, method: &Method) -> TokenStream {
         let krate = self.options.krate();
-        let server = &self.name;
+        let server = self.handler_type();
         let lints = lints();
         let Method { message, conditions, .. } = method;
         let value = method.value();
-        let mut call = call_method(method);
-        if self.options.durable.is_some() && !method.is_read_only() && !method.reply.is_unit {
+        let mut call = self.call_method(method);
+        if self.options.is_durable() && !method.is_read_only() && !method.reply.is_unit {
             let durable = self.options.durable_crate();
             call = quote! {
                 let __handled: #krate::Handled<#message> = #call;
@@ -101,6 +103,30 @@ impl Server {
                     #call
                 }
             }
+        }
+    }
+
+    /// The last part of a handler: calls the method, and returns its reply as `Handled`.
+    fn call_method(&self, method: &Method) -> TokenStream {
+        let server = &self.name;
+        let name = &method.name;
+        let receiver = if self.options.is_record { quote!(self.record()?) } else { quote!(self) };
+        let arguments = method.arguments.iter().map(|argument| match argument {
+            Argument::Field { name, .. } => quote!(#name),
+            Argument::Ctx => quote!(__ctx),
+        });
+        let dot_await = method.is_async.then(|| quote!(.await));
+        if method.creates {
+            return record::create(method, &quote!(#server::#name(#(#arguments),*) #dot_await));
+        }
+        let call = quote!(#server::#name(#receiver #(, #arguments)*) #dot_await);
+        match (method.reply.may_halt, method.reply.is_unit) {
+            (true, _) => call,
+            (false, true) => quote! {
+                #call;
+                ::core::result::Result::Ok(())
+            },
+            (false, false) => quote!(::core::result::Result::Ok(#call)),
         }
     }
 
@@ -126,6 +152,7 @@ impl Server {
         let lints = lints();
         let Addresses { address, about, .. } = addresses;
         let docs = format!("Methods that send `{server}` its messages, for all of its addresses{about}.");
+        let server = self.handler_type();
         let methods = self.methods.iter().map(|method| self.write_client_method(method, addresses));
         let client_trait = quote_spanned! {self.client_span()=>
             #visibility trait #client: #address<#server> {
@@ -153,7 +180,7 @@ impl Server {
     fn write_client_method(&self, method: &Method, addresses: &Addresses) -> TokenStream {
         let Addresses { address, call, .. } = addresses;
         let krate = self.options.krate();
-        let server = &self.name;
+        let server = self.handler_type();
         let value = method.value();
         let docs = self.docs(method);
         let Method { name, message, conditions, .. } = method;
@@ -202,27 +229,8 @@ impl Addresses {
     }
 }
 
-/// The last part of a handler: calls the method, and returns its reply as `Handled`.
-fn call_method(method: &Method) -> TokenStream {
-    let name = &method.name;
-    let arguments = method.arguments.iter().map(|argument| match argument {
-        Argument::Field { name, .. } => quote!(#name),
-        Argument::Ctx => quote!(__ctx),
-    });
-    let dot_await = method.is_async.then(|| quote!(.await));
-    let call = quote!(Self::#name(self #(, #arguments)*) #dot_await);
-    match (method.reply.may_halt, method.reply.is_unit) {
-        (true, _) => call,
-        (false, true) => quote! {
-            #call;
-            ::core::result::Result::Ok(())
-        },
-        (false, false) => quote!(::core::result::Result::Ok(#call)),
-    }
-}
-
 /// Allows lints in generated code, which users cannot change.
-pub(super) fn lints() -> TokenStream {
+pub(crate) fn lints() -> TokenStream {
     quote! {
         #[allow(
             clippy::all,

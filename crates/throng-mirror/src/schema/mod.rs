@@ -133,7 +133,7 @@ impl Schema {
                 let advice = if table.has_words() { "name it `scope`" } else { "mark it as TENANT here too" };
                 return Err(format!(
                     "table `{}`: `{column}` is the tenant in `{other}`; {advice}, or rename it if all tenants \
-                     share these rows",
+                     share these rows; a derive has `#[table(tenant = {column})]`",
                     table.name
                 ));
             }

@@ -22,6 +22,9 @@ use crate::{
 /// Ends a recursion that no name reveals.
 const DEPTH_MAX: usize = 32;
 
+/// They take texts and numbers, and only their crates change them. So they need no samples.
+const DECIMALS: [&str; 2] = ["bigdecimal::BigDecimal", "rust_decimal::decimal::Decimal"];
+
 const STD_STRUCTS: [&str; 5] = ["SystemTime", "Range", "RangeInclusive", "RangeFrom", "RangeTo"];
 
 pub(super) struct Tracer {
@@ -136,7 +139,7 @@ impl Tracer {
     }
 
     pub(super) fn require_samples(&mut self, place: &Place) {
-        if !self.samples.contains_key(place.owner) {
+        if !self.samples.contains_key(place.owner) && !DECIMALS.contains(&place.owner) {
             self.lacking.entry(place.owner).or_insert_with(|| place.name.clone());
         }
     }

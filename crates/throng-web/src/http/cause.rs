@@ -89,6 +89,7 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
         DurableError, EraseError, SharedTableError, StoreError,
         events::{EventError, ProjectionError},
         queries::QueryError,
+        records::FieldError,
     };
 
     if let Some(error) = error.downcast_ref() {
@@ -102,8 +103,14 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
         });
     }
     if let Some(error) = error.downcast_ref() {
+        let of_field = FieldError::of(error).map(|field| field.to_string());
         return Some(match error {
-            DurableError::Duplicate { .. } => HttpError::conflict("a value of the request is already taken"),
+            DurableError::Duplicate { .. } => {
+                HttpError::conflict(of_field.unwrap_or("a value of the request is already taken".to_owned()))
+            }
+            DurableError::MissingTarget { .. } => HttpError::invalid(of_field.unwrap_or_default()),
+            DurableError::NotFound => HttpError::not_found("there is no such record"),
+            DurableError::AlreadyExists => HttpError::conflict("the record exists already"),
             DurableError::Erased => HttpError::new(StatusCode::GONE, "the data was erased"),
             DurableError::NewerState { .. } => unavailable(),
             _ => internal(),

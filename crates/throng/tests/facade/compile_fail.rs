@@ -53,6 +53,32 @@ fn lv1_lv2_release_check_with_only_live_the_errors_are_exactly_as_recorded() {
     compare_errors("tests/compile_fail/templates", &libraries, Comparison::Exact).unwrap();
 }
 
+#[cfg(feature = "mirror")]
+#[test]
+#[ignore = "needs the build of the workspace with all features"]
+fn u121_mistakes_in_records_are_refused_with_their_remedy() {
+    let libraries = built_libraries(&["serde", "throng"]).unwrap();
+    for (program, remedy) in [
+        ("a_column_of_variants_with_data", "in fields of their own"),
+        ("a_decimal_within_json", "`#[table(flatten)]`"),
+        ("a_field_without_a_column", "add `#[derive(Column)]`"),
+        ("a_record_with_a_field_for_its_id", "remove this field"),
+        ("a_record_without_a_name", "add `#[record(\"name\")]`"),
+        ("a_reference_that_does_not_say_what_a_deletion_does", "add `#[record(on_delete = delete)]`"),
+        ("a_required_reference_that_is_cleared", "make the field an `Option<"),
+        ("a_secret_in_a_table", "add `#[table(skip)]`"),
+        ("an_id_behind_an_alias", "add `#[record(on_delete = delete)]`"),
+        ("an_id_in_a_key", "add a field of this type"),
+        ("an_id_within_a_value", "move it into a field"),
+        ("an_item_without_its_derive", "add `#[derive(Item)]`"),
+    ] {
+        let program = format!("tests/compile_fail/records/{program}.rs");
+        let errors = errors(program.as_ref(), &libraries).unwrap();
+        let first = errors.split("\nerror").next().unwrap();
+        assert!(first.contains(remedy), "{program}:\n{errors}");
+    }
+}
+
 #[derive(Clone, Copy, PartialEq)]
 enum Comparison {
     /// With `UPDATE=1`, this writes the expected errors: look at what has changed, and commit it.

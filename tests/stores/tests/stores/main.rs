@@ -27,6 +27,7 @@ mod postgres;
 mod processes;
 mod projections;
 mod queries;
+mod records;
 mod rights;
 mod schedules;
 mod site;

@@ -21,17 +21,17 @@ use crate::{
 const ITEM_BYTES_MAX: usize = 768 << 10;
 
 /// The key of an item, and the item unless it is removed.
-type EncodedWrite = (Vec<u8>, Option<Blob>);
+pub(crate) type EncodedWrite = (Vec<u8>, Option<Blob>);
 
 #[derive(Clone)]
-pub(super) struct Access {
-    pub(super) gate: Arc<OutputGate>,
-    pub(super) name: &'static str,
-    pub(super) types: TypeId,
+pub(crate) struct Access {
+    pub(crate) gate: Arc<OutputGate>,
+    pub(crate) name: &'static str,
+    pub(crate) types: TypeId,
 }
 
 impl Access {
-    pub(super) fn write(&self, encode: &dyn Fn() -> Result<EncodedWrite, DurableError>) {
+    pub(crate) fn write(&self, encode: &dyn Fn() -> Result<EncodedWrite, DurableError>) {
         self.gate.in_turn(|gate| {
             self.check().map_err(|reason| DurableError::unstorable("an item", reason))?;
             let (key, item) = encode()?;
@@ -51,7 +51,7 @@ impl Access {
         });
     }
 
-    pub(super) async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, QueryError> {
+    pub(crate) async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, QueryError> {
         self.check().map_err(QueryError::invalid)?;
         let key = self.prefix().map(|prefix| [&prefix, key].concat());
         let Some(key) = key.filter(|key| key.len() <= KEY_BYTES_MAX) else { return Ok(None) };

@@ -3,4 +3,5 @@
 mod access;
 mod items;
 
+pub(crate) use self::access::Access;
 pub use self::items::{ItemRange, Items};

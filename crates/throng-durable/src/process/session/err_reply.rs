@@ -26,6 +26,17 @@ impl Session {
         }
     }
 
+    /// Replaces the reply of the turn's call, whose handler has returned, and undoes that handler.
+    pub(crate) fn refuse_handled(&mut self, message: &'static str, error: CallError) {
+        self.note_err_reply(message);
+        if let Some(turn) = &mut self.turn
+            && let Work::Call(own) = turn.work
+        {
+            turn.replies.retain(|(number, _)| *number != own);
+            turn.replies.push((own, Err(error)));
+        }
+    }
+
     /// Whether the running handler has asked for any change besides that of its state.
     pub(crate) fn has_requests(&self) -> bool {
         let is_change = |output: &Output| match output {

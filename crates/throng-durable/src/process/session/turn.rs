@@ -11,7 +11,7 @@ use crate::{
         changes::{Changes, DerivedWrites, PendingWrite},
         request::{CallOutcome, Delivery, Payload},
     },
-    store::Condition,
+    store::{Condition, Space},
 };
 
 /// The most bytes of the writes that one handler adds to its commit.
@@ -71,6 +71,12 @@ impl Turn {
     /// The name of its message, if its handler has replied with an `Err` that undoes it.
     pub(crate) fn refused_message(&self) -> Option<&'static str> {
         self.err_reply.map(|reply| reply.message)
+    }
+
+    /// The last write of each key of a space. `None` is a removal.
+    pub(crate) fn writes_to(&self, space: &Space) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
+        let writes = self.writes.iter().map(|pending| &pending.write).filter(|write| write.space == *space);
+        writes.map(|write| (write.key.clone(), write.value.clone())).collect()
     }
 
     pub(crate) fn needs_encoding(&self) -> bool {

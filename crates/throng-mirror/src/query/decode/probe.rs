@@ -161,14 +161,16 @@ impl Sample<'_> {
     }
 }
 
+fn with_field<T, E>(cell: &Cell, decode: impl FnOnce(Field<'_>) -> Result<T, E>) -> Result<T, Stop> {
+    let column = ResultColumn { name: String::new(), kind: ColumnKind::Any };
+    decode(Field { column: &column, cell, guess: Guess::default() }).map_err(|_| Stop::Other)
+}
+
 macro_rules! give_sample {
     ($($method:ident($($argument:ident: $type:ty),*) = $usual:expr;)*) => {$(
         fn $method<V: Visitor<'de>>(self, $($argument: $type,)* visitor: V) -> Result<V::Value, Stop> {
             let cell = self.cell(type_name::<V::Value>(), $usual)?;
-            let column = ResultColumn { name: String::new(), kind: ColumnKind::Any };
-            Field { column: &column, cell: &cell, guess: Guess::default() }
-                .$method($($argument,)* visitor)
-                .map_err(|_| Stop::Other)
+            with_field(&cell, |field| field.$method($($argument,)* visitor))
         }
     )*};
 }
@@ -195,9 +197,27 @@ impl<'de> Deserializer<'de> for Sample<'_> {
         deserialize_seq() = Cell::Text("[]".into());
         deserialize_map() = Cell::Text("{}".into());
         deserialize_tuple(length: usize) = Cell::Text("[]".into());
-        deserialize_struct(name: &'static str, fields: &'static [&'static str]) = Cell::Text("{}".into());
         deserialize_enum(name: &'static str, variants: &'static [&'static str]) =
             Cell::Text(variants.first().copied().unwrap_or_default().into());
+    }
+
+    /// A struct within JSON gets a made-up value for each field.
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        name: &'static str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Stop> {
+        let cell = self.cell(type_name::<V::Value>(), Cell::Text("{}".into()))?;
+        if name == SYSTEM_TIME {
+            let cell = Cell::Text("2000-01-01 00:00:00".into());
+            return with_field(&cell, |field| field.deserialize_struct(name, fields, visitor));
+        }
+        if is_foreign::<V::Value>() {
+            return with_field(&cell, |field| field.deserialize_struct(name, fields, visitor));
+        }
+        let samples = vec![Sample::Of(&ColumnKind::Any); fields.len()];
+        visitor.visit_seq(Elements(samples.iter())).map_err(|_| Stop::Other)
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Stop> {
