@@ -18,6 +18,7 @@ use throng_cluster::Cluster;
 
 use super::{
     account::{DurableAccountClient, Statement},
+    families::{Families, FamilyCall},
     inventory::{AnyError, Data},
     mirror,
     till::{self, Sale, SaleId, TILLS, till_id},
@@ -55,6 +56,8 @@ pub enum ShardCall {
     NewMirror,
     /// Returns the accounts whose balance differs from their movements, by a fresh query.
     Unbalanced,
+    /// A call to the records, if the settings have them.
+    Family(FamilyCall),
 }
 
 /// How far a rebalance has got.
@@ -89,6 +92,7 @@ pub struct ShardNode {
     cluster: Cluster,
     data: Data,
     mirror: Mirror,
+    families: Option<Families>,
     report: Report,
 }
 
@@ -105,12 +109,17 @@ impl ShardNode {
         data.tills = data.tills.distributed(cluster);
         let prefix = settings.shards.as_ref().map_or("", |shards| &shards.folder_prefix);
         let mirror = mirror::build(&data, &format!("{prefix}mirror"));
-        ShardNode { cluster: cluster.clone(), data, mirror, report: Arc::new(report) }
+        let has_families = settings.shards.as_ref().is_some_and(|shards| shards.has_families);
+        let families = has_families.then(|| Families::new(store, cluster));
+        ShardNode { cluster: cluster.clone(), data, mirror, families, report: Arc::new(report) }
     }
 
     /// Adds the store, the processes, the projectors and the worker to a supervisor.
     pub fn add_to(&self, supervisor: ChildSpec<Supervisor>) -> ChildSpec<Supervisor> {
-        let supervisor = self.add_processes(supervisor.child(&self.data.store));
+        let mut supervisor = self.add_processes(supervisor.child(&self.data.store));
+        if let Some(Families { parents, children }) = &self.families {
+            supervisor = supervisor.child(parents).child(children);
+        }
         supervisor.child(self.worker()).child(StartReporter::child(self.report.clone()))
     }
 
@@ -190,6 +199,9 @@ impl ShardNode {
             ShardCall::Slots => self.slots().await?,
             ShardCall::Mirror => json!(mirror::entries(&self.mirror).await?),
             ShardCall::Unbalanced => json!(mirror::unbalanced(&self.mirror).await?),
+            ShardCall::Family(call) => {
+                self.families.as_ref().ok_or("it has no records")?.answer(call).await?
+            }
             ShardCall::NewMirror => json!(mirror::entries_of_new_build(data).await?),
             ShardCall::Inventory => json!(data.inventory().await?),
             ShardCall::Backup(file) => {

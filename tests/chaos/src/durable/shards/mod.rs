@@ -8,6 +8,7 @@
 
 mod account;
 mod application;
+mod families;
 mod inventory;
 mod mirror;
 mod settings;
@@ -16,6 +17,7 @@ mod till;
 pub use self::{
     account::{AccountState, IDLE_ACCOUNTS, has_job},
     application::{Phase, Progress, ShardCall, ShardNode},
+    families::{Census, Child, FamilyCall, Parent},
     inventory::Inventory,
     settings::ShardSettings,
     till::{SaleId, TILLS},

@@ -17,6 +17,9 @@ pub struct ShardSettings {
     pub folder_prefix: String,
     /// A part of all keys.
     pub salt: u32,
+    /// Whether the nodes also run records with references. The nodes of releases have none.
+    #[serde(default)]
+    pub has_families: bool,
 }
 
 impl ShardSettings {

@@ -10,6 +10,7 @@
 
 mod audit;
 mod client;
+mod families;
 mod rebalances;
 pub(super) mod runs;
 pub(super) mod workload;

@@ -95,7 +95,7 @@ fn the_simulation_notices_each_planted_fault() {
 #[ignore = "needs THRONG_SEED, and a program of its own"]
 async fn one_seed() {
     let seed = variable("THRONG_SEED").unwrap_or(0);
-    let mut plan = plan(seed, 3 + usize::from(seed % 3 == 2), SHARDS.len(), SIMULATED);
+    let mut plan = with_families(plan(seed, 3 + usize::from(seed % 3 == 2), SHARDS.len(), SIMULATED));
     let mut planted = Planted::Nothing;
     match env::var("THRONG_CONTROL").as_deref() {
         Ok(CALM) => plan.overlapping.clear(),
@@ -124,7 +124,7 @@ async fn one_seed() {
 /// Two shards are in PostgreSQL. For odd seeds, the home is one of them.
 async fn run_on_programs(seed: u64) -> Counts {
     let is_home_replicated = seed.is_multiple_of(2);
-    let mut plan = plan(seed, 3, if is_home_replicated { 1 } else { 2 }, OF_PROGRAMS);
+    let mut plan = with_families(plan(seed, 3, if is_home_replicated { 1 } else { 2 }, OF_PROGRAMS));
     if !is_home_replicated {
         plan.settings.voters.clear();
     }
@@ -137,6 +137,11 @@ async fn run_on_programs(seed: u64) -> Counts {
     let outcome = workload::run(&plan, Load { period: 12, timeout: HANG / 6 }, Some(&folder), nodes).await;
     conclude(seed, &folder, &outcome.violations);
     outcome.counts
+}
+
+fn with_families(mut plan: Plan) -> Plan {
+    plan.settings.shards.as_mut().unwrap().has_families = true;
+    plan
 }
 
 /// Every second fault is a kill, a pause or a partition. Its time counts from the turn of its pair.
@@ -156,6 +161,7 @@ pub(in crate::durable) fn plan(
         urls: in_postgres.iter().map(|shard| (shard.to_string(), String::new())).collect(),
         folder_prefix: "/data-".to_owned(),
         salt: rng.below(1_000_000),
+        has_families: false,
     });
     for kind in [Kill, Pause, Partition].into_iter().cycle().skip(rng.below(3)).take(FAULTS / 2) {
         for kind in [kind, *rng.pick(other_kinds).unwrap()] {

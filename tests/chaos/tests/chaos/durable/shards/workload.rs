@@ -16,6 +16,7 @@ use tokio::{
 use super::{
     audit::{self, Acknowledged},
     client::ShardClient,
+    families,
     rebalances::Rebalances,
 };
 use crate::durable::{
@@ -120,8 +121,11 @@ impl<'a> Workload<'a> {
             self.journals.should_stop.set(true);
             Ok(())
         };
-        // It runs only here, because the nodes of a release write no movements.
-        let (violations, ()) = tokio::try_join!(self.run(period, rebalances), self.audit_balances().map(Ok))?;
+        // These run only here, because the nodes of a release have neither movements nor records.
+        let families = families::run(self.client, &self.journals.should_stop);
+        let (violations, (), census) =
+            tokio::try_join!(self.run(period, rebalances), self.audit_balances().map(Ok), families)?;
+        families::audit(self.client, &census).await?;
         Ok(violations)
     }
 
