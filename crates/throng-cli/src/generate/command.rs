@@ -5,7 +5,9 @@ use clap::{Args, Subcommand};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   throng generate accounts
-  throng generate record task title notes:text done:bool
+  throng generate record task title notes:text done:bool due:date:optional
+  throng generate record article title slug:unique status:enum:draft,published --public
+  throng generate record comment body:text article:references
   throng generate durable cart
   throng generate job SendReceipt
   throng generate live open-orders";
@@ -37,9 +39,15 @@ pub(crate) struct NameArgs {
 pub(crate) struct RecordArgs {
     /// Its name in the singular, as one word: `line-item` or `LineItem`.
     name: String,
-    /// Its fields, as NAME or NAME:TYPE. The types are string (the default), text, integer, float and bool.
+    /// Its fields, as NAME or NAME:TYPE, and then `:optional` or `:unique`.
+    ///
+    /// The types are string (the default), text, integer, float, decimal, bool, date, datetime,
+    /// `enum:one,other`, and `references` for the record of the field's name or `references:RECORD`.
     #[arg(required = true)]
     fields: Vec<String>,
+    /// Lets everyone read these records. Otherwise, with accounts, users see only their own.
+    #[arg(long)]
+    public: bool,
 }
 
 impl Generator {
@@ -48,6 +56,10 @@ impl Generator {
             Self::Record(args) => &args.fields,
             _ => &[],
         }
+    }
+
+    pub(super) fn is_public(&self) -> bool {
+        matches!(self, Self::Record(args) if args.public)
     }
 
     pub(super) fn kind(&self) -> &'static str {

@@ -1,51 +1,93 @@
 //! The fields of a generated record (pure).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::{error::GenerateError, name::PartName};
 
-/// Each kind with its other names, its type, and the beginning of its control in a form.
-const KINDS: [(&str, &[&str], &str, &str); 5] = [
-    ("string", &["str"], "String", "input(\"text\", "),
-    ("text", &[], "String", "textarea("),
-    ("integer", &["int", "i64"], "i64", "input(\"number\", "),
-    ("float", &["f64"], "f64", "attr(\"step\", \"any\").input(\"number\", "),
-    ("bool", &["boolean"], "bool", "checkbox("),
-];
+const TYPES: &str = "use one of the types string, text, integer, float, decimal, bool, date, datetime, \
+                     enum:one,other and references:record, and then `:optional` or `:unique`";
 
-/// The variables of one field in a template.
-pub(super) type Field = BTreeMap<&'static str, String>;
+/// A field, as `NAME:TYPE:optional:unique` describes it.
+pub(super) struct Field {
+    /// The word that the user has typed.
+    pub(super) typed: String,
+    pub(super) name: PartName,
+    pub(super) kind: Kind,
+    pub(super) is_optional: bool,
+    pub(super) is_unique: bool,
+}
+
+pub(super) enum Kind {
+    String,
+    Text,
+    Integer,
+    Float,
+    Decimal,
+    Bool,
+    Date,
+    DateTime,
+    Enum(Vec<PartName>),
+    Reference(PartName),
+}
+
+impl Field {
+    pub(super) fn refuse(&self, why: &'static str) -> GenerateError {
+        GenerateError::Field { field: self.typed.clone(), why }
+    }
+
+    fn parse(word: &str) -> Result<Field, GenerateError> {
+        let refuse = |why| GenerateError::Field { field: word.to_owned(), why };
+        let mut parts = Vec::from_iter(word.split(':'));
+        let name = PartName::parse_field(parts.remove(0))?;
+        let mut take = |flag: &str| parts.extract_if(.., |part| part.eq_ignore_ascii_case(flag)).count() > 0;
+        let is_optional = take("optional");
+        let is_unique = take("unique");
+        let typed = parts.first().map_or("string".to_owned(), |typed| typed.to_ascii_lowercase());
+        let kind = match (typed.as_str(), parts.get(1..).unwrap_or_default()) {
+            ("string" | "str", []) => Kind::String,
+            ("text", []) => Kind::Text,
+            ("integer" | "int" | "i64", []) => Kind::Integer,
+            ("float" | "f64", []) => Kind::Float,
+            ("decimal", []) => Kind::Decimal,
+            ("bool" | "boolean", []) => Kind::Bool,
+            ("date", []) => Kind::Date,
+            ("datetime" | "time", []) => Kind::DateTime,
+            ("enum", [variants]) => {
+                Kind::Enum(variants.split(',').map(PartName::parse_field).collect::<Result<_, _>>()?)
+            }
+            ("enum", _) => return Err(refuse("list its values, as in `status:enum:draft,published`")),
+            ("references" | "reference", []) => Kind::Reference(name.clone()),
+            ("references" | "reference", [target]) => Kind::Reference(PartName::parse(target)?),
+            _ => return Err(refuse(TYPES)),
+        };
+        let field = Field { typed: word.to_owned(), name, kind, is_optional, is_unique };
+        field.check().map_err(refuse)?;
+        Ok(field)
+    }
+
+    fn check(&self) -> Result<(), &'static str> {
+        let has_twins = |names: &[PartName]| {
+            (0..names.len()).any(|at| names[..at].iter().any(|other| other.module() == names[at].module()))
+        };
+        match &self.kind {
+            _ if self.name.module() == "id" => Err("each record has an id already, so choose another name"),
+            Kind::Bool if self.is_optional => Err("a checkbox is on or off, so remove `:optional`"),
+            Kind::Text | Kind::Float | Kind::Decimal | Kind::Bool | Kind::Enum(_) if self.is_unique => {
+                Err("only a string, an integer, a date, a datetime or a reference can be unique")
+            }
+            Kind::Enum(variants) if has_twins(variants) => Err("two of its values have the same name"),
+            _ => Ok(()),
+        }
+    }
+}
 
 /// Parses words such as `title` and `done:bool`.
 pub(super) fn parse(words: &[String]) -> Result<Vec<Field>, GenerateError> {
-    let mut names = BTreeSet::new();
-    let mut fields = Vec::new();
+    let mut fields: Vec<Field> = Vec::new();
     for word in words {
-        let refuse = |why| GenerateError::Field { field: word.clone(), why };
-        let (name, typed) = word.split_once(':').unwrap_or((word, "string"));
-        let name = PartName::parse_field(name)?;
-        let typed = typed.to_ascii_lowercase();
-        let found = KINDS.into_iter().find(|(kind, others, ..)| *kind == typed || others.contains(&&*typed));
-        let (kind, _, rust_type, control) =
-            found.ok_or_else(|| refuse("use one of the types string, text, integer, float and bool"))?;
-        if name.module() == "id" {
-            return Err(refuse("each record has an id already, so choose another name"));
+        let field = Field::parse(word)?;
+        if fields.iter().any(|other| other.name.module() == field.name.module()) {
+            return Err(field.refuse("another field has this name"));
         }
-        if !names.insert(name.module()) {
-            return Err(refuse("another field has this name"));
-        }
-        if fields.is_empty() && matches!(kind, "bool" | "text") {
-            return Err(refuse(
-                "the first field names a record in the list, so begin with a string or a number",
-            ));
-        }
-        fields.push(Field::from([
-            ("name", name.module()),
-            ("title", name.title()),
-            ("kind", kind.into()),
-            ("type", rust_type.into()),
-            ("control", control.into()),
-        ]));
+        fields.push(field);
     }
     Ok(fields)
 }

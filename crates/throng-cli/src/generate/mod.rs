@@ -8,13 +8,14 @@ mod error;
 mod fields;
 mod name;
 mod project;
+mod record;
 
 use std::{collections::BTreeMap, path::Path, process::Command};
 
 use minijinja::Value;
 
 pub(crate) use self::command::{EXAMPLES, Generator};
-use self::{error::GenerateError, name::PartName, project::ExistingProject};
+use self::{error::GenerateError, name::PartName, project::ExistingProject, record::Record};
 use crate::new::{NewError, Templates, write_files};
 
 /// Routes of the endpoint and of the accounts. A second route at a path would stop the program's start.
@@ -29,7 +30,13 @@ pub(crate) fn run(generator: &Generator, folder: &Path) -> Result<String, Genera
     part.check_name()?;
 
     let templates = Templates::new().map_err(NewError::from)?;
-    let context = part.context(fields);
+    let record = Record {
+        name: &part.name,
+        fields: &fields,
+        project: &part.project,
+        is_public: generator.is_public(),
+    };
+    let context = part.context(record.variables()?);
     let render = |template: &str| templates.render(template, context.clone()).map_err(NewError::from);
     let mut files = Vec::new();
     let mut report = format!("Created in {:?}:\n\n", part.project.root);
@@ -107,8 +114,11 @@ impl Part<'_> {
         self.check_free(&self.module_path())?;
         self.check_free(&(self.module_path() + ".rs"))?;
         let refuse = |why| Err(GenerateError::Name { name: generator.typed_name(), why });
-        let mut templates = Templates::sources().filter(|(template, _)| *template == self.template());
-        if templates.any(|(_, source)| has_identifier(source, &name.type_name())) {
+        let is_stored = matches!(generator, Generator::Durable(_) | Generator::Record(_));
+        if is_stored && project.is_app() && name.plural() == "accounts" {
+            return refuse("the accounts of users are stored under it");
+        }
+        if self.is_name_used_in(&self.template()) {
             return refuse("the new file uses another type of this name");
         }
         match generator {
@@ -120,10 +130,8 @@ impl Part<'_> {
             {
                 refuse("its module would hide the crate of this name")
             }
-            Generator::Durable(_) | Generator::Record(_)
-                if project.is_app() && name.plural() == "accounts" =>
-            {
-                refuse("the accounts of users are stored under it")
+            Generator::Record(_) if ["references", "values"].contains(&&*name.plural()) => {
+                refuse("its table would have the name of a keyword of SQL")
             }
             Generator::Durable(_) if name.plural() == "jobs" => refuse("`app.jobs` is for enqueuing jobs"),
             Generator::Accounts if self.moves_accounts() => Ok(()),
@@ -135,6 +143,12 @@ impl Part<'_> {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Whether one of the templates whose names begin so has an identifier like the new type.
+    fn is_name_used_in(&self, templates: &str) -> bool {
+        let mut sources = Templates::sources().filter(|(template, _)| template.starts_with(templates));
+        sources.any(|(_, source)| has_identifier(source, &self.name.type_name()))
     }
 
     /// The name of its page.
@@ -223,7 +237,7 @@ impl Part<'_> {
         self.generator.needs_web() && !has_views
     }
 
-    fn context(&self, fields: Vec<fields::Field>) -> Value {
+    fn context(&self, mut variables: BTreeMap<&'static str, Value>) -> Value {
         let Part { generator, name, project } = self;
         let is_split = project.is_split();
         let crate_name = project.package.replace('-', "_");
@@ -235,7 +249,14 @@ impl Part<'_> {
         let has_in = |file, text| project.file_contains(&project.in_domain(file), text);
         let last_setting = if has_in("lib.rs", ".pages(") { ".pages(" } else { ".settings::<" };
         let enqueues = matches!(generator, Generator::Job(_) | Generator::Workflow(_));
-        Value::from(BTreeMap::<_, Value>::from([
+        // The pages of a record `Event` have a type `Event` of their own.
+        let (record, import) = match self.is_name_used_in("generate/record/") {
+            true => ("Record".to_owned(), format!("{} as Record", name.type_name())),
+            false => (name.type_name(), name.type_name()),
+        };
+        variables.extend(BTreeMap::<_, Value>::from([
+            ("record", record.into()),
+            ("imported", import.into()),
             ("name", project.package.as_str().into()),
             ("first_module", project.first_module().into()),
             ("last_setting", last_setting.into()),
@@ -250,10 +271,9 @@ impl Part<'_> {
             ("path", self.page().path().into()),
             ("noun", name.title().to_lowercase().into()),
             ("app", project.is_app().into()),
-            ("owned", project.has(&project.in_domain("accounts/mod.rs")).into()),
-            ("has_text", fields.iter().any(|field| field["type"] == "String").into()),
-            ("fields", fields.into()),
+            ("adds_mirror", (!has_in("lib.rs", "pub mirror: ")).into()),
             ("throng_with_accounts", project.throng_with_feature("accounts").unwrap_or_default().into()),
+            ("throng_with_mirror", project.throng_with_feature("mirror").unwrap_or_default().into()),
             ("plural", name.plural().into()),
             ("crate", crate_name.as_str().into()),
             ("domain", if is_split { crate_name.as_str() } else { "crate" }.into()),
@@ -268,7 +288,8 @@ impl Part<'_> {
             ("adds_layout", self.adds_layout().into()),
             ("serves_store", project.file_contains(&project.in_web("endpoint.rs"), "pub store: ").into()),
             ("imports_live_view", project.file_contains(&project.in_web("endpoint.rs"), "LiveView").into()),
-        ]))
+        ]));
+        variables.into()
     }
 }
 

@@ -88,10 +88,14 @@ fn a_refused_record_names_the_remedy() {
     Steps::of(&folder.0.join("diner"), "live tasks");
     let before = folder.files();
     for (project, words, remedy) in [
-        ("diner", "record note due:date", "string, text, integer"),
+        ("diner", "record note due:day", "string, text, integer"),
+        ("diner", "record note status:enum", "list its values"),
+        ("diner", "record note price:decimal:unique", "can be unique"),
+        ("diner", "record note book:references", "generate that first"),
+        ("diner", "record note parent:references:note", "add `:optional`"),
         ("diner", "record note title Title", "another field"),
         ("diner", "record note type", "keyword"),
-        ("diner", "record note done:bool", "begin with a string"),
+        ("diner", "record note api_token", "#[table(skip)]"),
         ("diner", "record task title", "its path"),
         ("diner", "record account title", "the accounts"),
         ("chat", "record note title", "remove `.without_store()`"),

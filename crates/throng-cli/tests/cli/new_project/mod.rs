@@ -5,6 +5,7 @@
 //! `cargo xtask release-check` or `cargo xtask soak`.
 
 mod app;
+mod blog;
 mod builds;
 mod client;
 mod cluster;
