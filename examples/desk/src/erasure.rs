@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use throng::jobs::{Job, JobCtx, JobOptions, JobResult};
+use throng::records::Id;
 
-use crate::{Services, import::DurableImportClient, ticket::BY_ORGANISATION};
+use crate::{Services, import::DurableImportClient, organisation::Organisation};
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Erase {
-    pub(crate) organisation: String,
+    pub(crate) organisation: Id<Organisation>,
 }
 
 impl Job for Erase {
@@ -22,12 +23,10 @@ impl Job for Erase {
     }
 
     async fn run(self, services: &Services, job: &JobCtx) -> JobResult<()> {
-        let id = &self.organisation;
-        job.step("stop the import", async |_| Ok(services.imports.via(id.clone()).stop().await?)).await?;
+        let id = self.organisation;
+        job.step("stop the import", async |_| Ok(services.imports.via(id).stop().await?)).await?;
         job.sleep("let the last requests end", Duration::from_secs(30)).await;
-        services.imports.erase(id).await?;
-        let tickets = services.tickets.query(&BY_ORGANISATION).eq(id.clone());
-        services.tickets.erase_all(&tickets, |count| job.progress(count, 0)).await?;
+        services.imports.erase(&id).await?;
         Ok(services.organisations.erase(id).await?)
     }
 }

@@ -37,7 +37,7 @@ impl Job for Escalate {
 impl Escalate {
     /// Returns whether the ticket still waits.
     async fn remind(&self, recipient: Recipient, services: &Services, key: String) -> JobResult<bool> {
-        let Some(ticket) = services.tickets.via(self.ticket.clone()).escalate().await? else {
+        let Some(ticket) = services.tickets.via(self.ticket).escalate().optional().await?.flatten() else {
             return Ok(false);
         };
         let member = match recipient {
@@ -45,7 +45,7 @@ impl Escalate {
             Recipient::Owners => None,
         };
         let organisation = services.organisations.via(ticket.organisation);
-        organisation.remind(member, self.ticket.1).idempotency_key(key).await?;
+        organisation.remind(member, self.ticket.1).idempotency_key(key).optional().await?;
         Ok(true)
     }
 }

@@ -16,7 +16,7 @@ mod web;
 
 use throng::app::{App, AppError, Config, Part, Parts};
 use throng::jobs::{Jobs, Missed, Schedule};
-use throng::{config::include_folder, files::Files, mirror::Mirror, prelude::*};
+use throng::{config::include_folder, files::Files, mirror::Mirror, prelude::*, records::Records};
 
 use crate::{accounts::Accounts, import::Import, organisation::Organisation, ticket::Ticket};
 
@@ -24,8 +24,8 @@ use crate::{accounts::Accounts, import::Import, organisation::Organisation, tick
 #[derive(Clone, Part)]
 pub struct Services {
     pub accounts: Accounts,
-    pub organisations: Durable<Organisation>,
-    pub tickets: Durable<Ticket>,
+    pub organisations: Records<Organisation>,
+    pub tickets: Records<Ticket>,
     pub imports: Durable<Import>,
     pub files: Files,
     pub mirror: Mirror,

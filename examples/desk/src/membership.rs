@@ -31,13 +31,13 @@ impl Job for MailMember {
 ///
 /// A visit does that too, but a member may change the address before the next visit.
 pub async fn link_members(services: Services, _: Vec<String>) -> Result<(), AppError> {
-    let mut organisations = services.organisations.states();
+    let mut organisations = services.organisations.durable().states();
     while let Some((id, organisation)) = organisations.next().await.transpose()? {
-        for (email, member) in organisation.members {
+        for (email, member) in organisation.into_iter().flat_map(|organisation| organisation.members) {
             if member.account.is_none()
                 && let Some(account) = services.accounts.find(&email).await?
             {
-                services.organisations.via(id.clone()).accept(email, account).await?;
+                services.organisations.via(id).accept(email, account).await?;
             }
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::{Timestamp, tz::TimeZone};
 use serde::{Deserialize, Serialize};
+use throng::records::{Record, RecordServer, methods};
 use throng::{prelude::*, queries::Index};
 
 use crate::{SiteUrl, accounts::Mail, erasure::Erase, membership::MailMember};
@@ -11,17 +12,13 @@ use crate::{SiteUrl, accounts::Mail, erasure::Erase, membership::MailMember};
 const MEMBERS_MAX: usize = 1_000;
 
 /// The name of an organisation, by the account of each member and by the address of each open invitation.
-pub const BY_MEMBER: Index<Organisation, String, String> =
-    Index::new("member", |organisation: &Organisation| {
-        let members = organisation.members.iter();
-        members
-            .map(|(email, member)| {
-                (member.account.as_ref().unwrap_or(email).clone(), organisation.name.clone())
-            })
-            .collect()
+pub const BY_MEMBER: Index<RecordServer<Organisation>, String, String> =
+    Index::new("member", |state: &Option<Organisation>| {
+        state.iter().flat_map(Organisation::member_entries).collect()
     });
 
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize, Record)]
+#[record("organisations", env = SiteUrl, indexes = [BY_MEMBER])]
 pub struct Organisation {
     pub name: String,
     pub time_zone: String,
@@ -52,20 +49,9 @@ pub enum Role {
     Owner,
 }
 
-#[durable("organisations", env = SiteUrl, indexes = [BY_MEMBER])]
+#[methods]
 impl Organisation {
-    /// Returns false if it exists already.
-    #[call]
-    pub fn create(&mut self, name: String, time_zone: String, email: String, owner: String) -> bool {
-        if !self.name.is_empty() {
-            return false;
-        }
-        self.name = name;
-        self.time_zone = time_zone;
-        self.members.insert(email, Member { name: owner, role: Role::Owner, account: None });
-        true
-    }
-
+    /// Nodes of release 0.1.4 lack `get`.
     #[call]
     pub fn read(&self) -> Organisation {
         self.clone()
@@ -152,6 +138,11 @@ impl Organisation {
 }
 
 impl Organisation {
+    pub fn new(name: String, time_zone: String, email: String, owner: String) -> Organisation {
+        let members = BTreeMap::from([(email, Member { name: owner, role: Role::Owner, account: None })]);
+        Organisation { name, time_zone, members, last_ticket: 0, last_report: Timestamp::UNIX_EPOCH }
+    }
+
     pub fn role(&self, email: &str) -> Option<Role> {
         self.members.get(email).map(|member| member.role)
     }
@@ -174,6 +165,11 @@ impl Organisation {
         TimeZone::get(&self.time_zone).unwrap_or(TimeZone::UTC)
     }
 
+    fn member_entries(&self) -> impl Iterator<Item = (String, String)> {
+        let members = self.members.iter().map(|(email, member)| member.account.as_ref().unwrap_or(email));
+        members.map(|member| (member.clone(), self.name.clone()))
+    }
+
     /// Owners cannot change themselves, so one owner always stays.
     fn check_change(&self, by: &str, email: &str) -> Result<(), String> {
         if self.role(by) != Some(Role::Owner) {
@@ -185,7 +181,7 @@ impl Organisation {
         Ok(())
     }
 
-    fn mail_owners(&self, subject: &str, text: &str, ctx: &mut Ctx<Self>) {
+    fn mail_owners(&self, subject: &str, text: &str, ctx: &mut Ctx<RecordServer<Self>>) {
         for (email, member) in &self.members {
             if member.role == Role::Owner {
                 self.mail(email, subject, text, ctx);
@@ -193,7 +189,7 @@ impl Organisation {
         }
     }
 
-    fn mail(&self, member: &str, subject: &str, text: &str, ctx: &mut Ctx<Self>) {
+    fn mail(&self, member: &str, subject: &str, text: &str, ctx: &mut Ctx<RecordServer<Self>>) {
         if let Some(account) = self.members[member].account.clone() {
             ctx.enqueue(MailMember { account, subject: subject.into(), text: text.into() });
         } else {
@@ -202,6 +198,6 @@ impl Organisation {
     }
 }
 
-fn link(ctx: &Ctx<Organisation>) -> String {
+fn link(ctx: &Ctx<RecordServer<Organisation>>) -> String {
     format!("{}/o/{}", ctx.env().0, ctx.key())
 }

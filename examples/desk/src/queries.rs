@@ -5,20 +5,16 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use throng::mirror::{Mirror, MirrorBuilder, SqlQuery, query};
-use throng::{prelude::*, queries::QueryError};
+use throng::queries::QueryError;
+use throng::records::{Id, Records};
 
 use crate::organisation::{BY_MEMBER, Organisation};
-use crate::ticket::{COMMENTS, Request, Status, Ticket};
+use crate::ticket::{Request, Status, Ticket};
 use crate::{Services, accounts::User};
 
 pub(crate) const PAGE_ROWS: usize = 25;
 
 const SCHEMA: &str = "
-    CREATE TABLE tickets (organisation TEXT TENANT, number INTEGER, subject TEXT, customer TEXT, status TEXT,
-                          assignee TEXT, is_urgent BOOLEAN, opened_at TIMESTAMP, answered_at TIMESTAMP);
-    CREATE INDEX tickets_number ON tickets (organisation, number);
-    CREATE INDEX tickets_age ON tickets (organisation, opened_at, number, status, assignee, is_urgent);
-    CREATE INDEX tickets_status ON tickets (organisation, status);
     CREATE TABLE members (organisation TEXT TENANT, organisation_name TEXT, email TEXT, name TEXT);
     CREATE INDEX members_email ON members (email, organisation);
     CREATE VIRTUAL TABLE words USING fts5 (number UNINDEXED, scope, text);";
@@ -82,28 +78,26 @@ pub(crate) struct InboxRow {
     pub(crate) assignee: Option<String>,
 }
 
-pub(crate) fn mirror((organisations, tickets): (Durable<Organisation>, Durable<Ticket>)) -> MirrorBuilder {
+pub(crate) fn mirror((organisations, tickets): (Records<Organisation>, Records<Ticket>)) -> MirrorBuilder {
     Mirror::builder("desk", SCHEMA)
-        .states(&organisations, |id, organisation, rows| {
+        .records(&tickets)
+        .rows(&organisations, |id, organisation, rows| {
             for (email, member) in &organisation.members {
                 rows.insert("members", (id, &organisation.name, email, &member.name));
             }
         })
-        .states(&tickets, |(id, number), ticket, rows| {
-            let Ticket { request, status, assignee, is_urgent, opened_at, answered_at, .. } = ticket;
-            let Request { customer, subject, description } = request;
-            let row = (id, number, subject, customer, status, assignee, is_urgent, opened_at, answered_at);
-            rows.insert("tickets", row);
+        .rows(&tickets, |(id, number), ticket, rows| {
+            let Request { customer, subject, description } = &ticket.request;
             rows.insert("words", (number, id, format!("{number} {subject} {customer} {description}")));
         })
-        .items(&tickets, &COMMENTS, |(id, number), _, comment, rows| {
+        .items(tickets.durable(), &Ticket::COMMENTS, |(id, number), _, comment, rows| {
             rows.insert("words", (number, id, &comment.draft.text));
         })
 }
 
 /// One page of tickets, and one more row if another page follows: a total would read all tickets. A search
 /// has its best match first.
-pub(crate) fn inbox(mirror: &Mirror, organisation: &str, filter: &Filter) -> SqlQuery<InboxRow> {
+pub(crate) fn inbox(mirror: &Mirror, organisation: Id<Organisation>, filter: &Filter) -> SqlQuery<InboxRow> {
     let tickets = match filter.order {
         _ if filter.search.is_some() => inbox!(
             mirror,
@@ -120,7 +114,7 @@ pub(crate) fn inbox(mirror: &Mirror, organisation: &str, filter: &Filter) -> Sql
     tickets.tenant(organisation)
 }
 
-pub(crate) fn counts(mirror: &Mirror, organisation: &str) -> SqlQuery<(Status, u64)> {
+pub(crate) fn counts(mirror: &Mirror, organisation: Id<Organisation>) -> SqlQuery<(Status, u64)> {
     query!(mirror, (Status, u64), "SELECT status, count(*) FROM tickets GROUP BY status").tenant(organisation)
 }
 
@@ -128,14 +122,15 @@ pub(crate) fn counts(mirror: &Mirror, organisation: &str) -> SqlQuery<(Status, u
 pub(crate) async fn organisations(
     services: &Services,
     user: &User,
-) -> Result<BTreeSet<(String, String)>, QueryError> {
+) -> Result<BTreeSet<(String, Id<Organisation>)>, QueryError> {
     let members = [user.id.clone(), user.email.clone()];
-    match services.organisations.query(&BY_MEMBER).one_of(members).page().await {
+    match services.organisations.durable().query(&BY_MEMBER).one_of(members).page().await {
         Ok(page) => Ok(page.rows.into_iter().map(|row| (row.summary, row.key)).collect()),
         // Nodes of release 0.1.4 lack the index, and know their members only by address.
         Err(QueryError::Building { .. }) => {
             const SQL: &str = "SELECT organisation_name, organisation FROM members WHERE email = ?";
-            let memberships = query!(services.mirror, (String, String), SQL, user.email).all_tenants();
+            let memberships =
+                query!(services.mirror, (String, Id<Organisation>), SQL, user.email).all_tenants();
             Ok(memberships.all().await?.into_iter().collect())
         }
         Err(error) => Err(error),

@@ -5,9 +5,10 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use throng::jobs::{Job, JobCtx, JobResult};
-use throng::mirror::query;
+use throng::{mirror::query, records::Id};
 
-use crate::{Services, organisation::DurableOrganisationClient};
+use crate::Services;
+use crate::organisation::{DurableOrganisationClient, Organisation};
 
 const WEEK: Duration = Duration::from_hours(7 * 24);
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -23,7 +24,7 @@ pub(crate) struct WeeklyReport;
 
 #[derive(Deserialize)]
 struct Figures {
-    organisation: String,
+    organisation: Id<Organisation>,
     opened: u64,
     answered: u64,
     open: u64,
@@ -41,7 +42,7 @@ impl Job for WeeklyReport {
         let figures = query!(services.mirror, Figures, FIGURES, start, end).all_tenants();
         for Figures { organisation, opened, answered, open } in figures.timeout(TIMEOUT).all().await? {
             let text = format!("New tickets: {opened}\nAnswered: {answered}\nStill open: {open}");
-            services.organisations.via(organisation).report(end, text).await?;
+            services.organisations.via(organisation).report(end, text).optional().await?;
         }
         Ok(())
     }

@@ -1,8 +1,9 @@
 //! A made-up organisation to look around in.
 
-use throng::web::HttpError;
+use jiff::Timestamp;
+use throng::{records::Id, web::HttpError};
 
-use crate::organisation::{DurableOrganisationClient, Member, Role};
+use crate::organisation::{DurableOrganisationClient, Member, Organisation, Role};
 use crate::ticket::{Draft, DurableTicketClient, Request, Status, Ticket};
 use crate::{Services, now};
 
@@ -33,19 +34,21 @@ pub(crate) async fn create(services: &Services) -> Result<(), HttpError> {
     if services.accounts.find(OWNER).await?.is_none() {
         services.accounts.create(OWNER, PASSWORD).await?;
     }
-    let organisation = services.organisations.via(ORGANISATION.into());
-    if !organisation.create("Example Cycles".into(), "UTC".into(), OWNER.into(), "Ada".into()).await? {
+    let id = ORGANISATION.parse()?;
+    let sample = Organisation::new("Example Cycles".into(), "UTC".into(), OWNER.into(), "Ada".into());
+    if services.organisations.create_at(id, sample).unless_exists().await?.is_none() {
         return Ok(());
     }
+    let organisation = services.organisations.via(id);
     for (email, name) in AGENTS {
         let member = Member { name: name.into(), role: Role::Agent, account: None };
         organisation.invite(OWNER.into(), email.into(), member).await?.map_err(HttpError::conflict)?;
     }
     let first = organisation.reserve_numbers(TICKETS).await?;
     for age in 0..TICKETS {
-        let process = services.tickets.via((ORGANISATION.into(), first + TICKETS - 1 - age));
+        let process = services.tickets.via((id, first + TICKETS - 1 - age));
         let opened_at = now(&services.node).checked_sub(std::time::Duration::from_mins(age * 197))?;
-        process.import(Ticket { opened_at, ..ticket(age as usize) }).await?;
+        process.import(ticket(id, age as usize, opened_at)).await?;
         if age % 2 == 0 {
             let note = Draft { text: "I have asked the workshop.".into(), is_note: true };
             process.comment("Bob".into(), note, Vec::new()).await?;
@@ -54,11 +57,11 @@ pub(crate) async fn create(services: &Services) -> Result<(), HttpError> {
     Ok(())
 }
 
-fn ticket(age: usize) -> Ticket {
+fn ticket(organisation: Id<Organisation>, age: usize, opened_at: Timestamp) -> Ticket {
     let (subject, description) = REQUESTS[age % REQUESTS.len()];
     let customer = format!("{}@example.org", CUSTOMERS[age % CUSTOMERS.len()]);
+    let request = Request { customer, subject: subject.into(), description: description.into() };
     Ticket {
-        request: Request { customer, subject: subject.into(), description: description.into() },
         status: match age {
             4 | 7 | 20.. => Status::Closed,
             2 | 6 | 15.. => Status::Pending,
@@ -66,6 +69,6 @@ fn ticket(age: usize) -> Ticket {
         },
         assignee: AGENTS.get(age % 4).map(|(email, _)| email.to_string()),
         is_urgent: [0, 5, 12].contains(&age),
-        ..Ticket::default()
+        ..Ticket::new(organisation, request, opened_at)
     }
 }

@@ -3,28 +3,29 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use throng::live::{FormErrors, Validate};
-use throng::queries::{Collection, Index};
+use throng::mirror::{Column, Table};
+use throng::records::{Id, Item, Record, methods};
 use throng::{files::StoredFile, prelude::*};
 
 use crate::validation::{check_email, check_length};
-use crate::{accounts::Mail, escalation::Escalate, now};
+use crate::{accounts::Mail, escalation::Escalate, now, organisation::Organisation};
 
 const SUBJECT_LETTERS_MAX: usize = 300;
 /// A cell of Excel has at most this length.
 const TEXT_LETTERS_MAX: usize = 32_767;
 const COMMENTS_PER_PAGE: usize = 30;
 
-pub const COMMENTS: Collection<Ticket, u64, Comment> = Collection::new("comments");
-pub const BY_ORGANISATION: Index<Ticket, String> =
-    Index::new("organisation", |ticket: &Ticket| vec![(ticket.organisation.clone(), ())]);
-
 /// The organisation's id, and the ticket's number.
-pub type TicketKey = (String, u64);
+pub type TicketKey = (Id<Organisation>, u64);
 
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize, Record, Table)]
+#[record("tickets", key = TicketKey, collection(comments: u64 => Comment), configure = Durable::sharded)]
+#[table(key = [organisation, number], tenant = organisation)]
+#[table(index = [status], index = [opened_at, number, status, assignee, is_urgent])]
 pub struct Ticket {
-    /// Empty until the ticket is opened.
-    pub organisation: String,
+    #[record(on_delete = delete)]
+    pub organisation: Id<Organisation>,
+    #[table(flatten)]
     pub request: Request,
     pub opened_at: Timestamp,
     pub status: Status,
@@ -36,24 +37,24 @@ pub struct Ticket {
 }
 
 /// What a customer has asked.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize, Table)]
 pub struct Request {
     pub customer: String,
     pub subject: String,
     #[serde(default)]
+    #[table(skip)]
     pub description: String,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Column)]
 pub enum Status {
-    #[default]
     Open,
     /// It waits for the customer.
     Pending,
     Closed,
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize, Item)]
 pub struct Comment {
     pub author: String,
     pub written_at: Timestamp,
@@ -78,35 +79,28 @@ pub enum Change {
     Urgent(bool),
 }
 
-#[durable("tickets", key = TicketKey, indexes = [BY_ORGANISATION], collections = [COMMENTS], configure = Durable::sharded)]
+#[methods]
 impl Ticket {
-    /// Opens the ticket, and starts its escalation. A repeat changes nothing.
+    /// Opens the ticket, and starts its escalation.
     #[call]
-    pub fn open(&mut self, request: Request, ctx: &mut Ctx<Self>) {
-        if !self.exists() {
-            self.import(Ticket { request, opened_at: now(ctx.node()), ..Ticket::default() }, ctx);
-            ctx.enqueue(Escalate { ticket: ctx.key() });
-        }
+    pub fn open(request: Request, ctx: &mut Ctx<Self>) -> Ticket {
+        ctx.enqueue(Escalate { ticket: ctx.key() });
+        Ticket::new(ctx.key().0, request, now(ctx.node()))
     }
 
-    /// Stores an old ticket, without any mail. A repeat changes nothing.
+    /// Stores an old ticket, without any mail. Nodes of release 0.1.4 lack `create_at` and `get`.
     #[call]
-    pub fn import(&mut self, ticket: Ticket, ctx: &mut Ctx<Self>) {
-        if !self.exists() {
-            *self = Ticket { organisation: ctx.key().0, ..ticket };
-        }
+    pub fn import(ticket: Ticket) -> Ticket {
+        ticket
     }
 
     #[call]
-    pub fn read(&self) -> Option<Ticket> {
-        self.exists().then(|| self.clone())
+    pub fn read(&self) -> Ticket {
+        self.clone()
     }
 
     #[call]
     pub fn change(&mut self, change: Change) {
-        if !self.exists() {
-            return;
-        }
         match change {
             Change::Status(status) => self.status = status,
             Change::Assignee(assignee) => self.assignee = assignee,
@@ -114,7 +108,7 @@ impl Ticket {
         }
     }
 
-    /// Returns the number of the comment, or `None` if there is no such ticket.
+    /// Returns the number of the comment.
     #[call]
     pub fn comment(
         &mut self,
@@ -122,10 +116,7 @@ impl Ticket {
         draft: Draft,
         files: Vec<StoredFile>,
         ctx: &mut Ctx<Self>,
-    ) -> Option<u64> {
-        if !self.exists() {
-            return None;
-        }
+    ) -> u64 {
         let written_at = now(ctx.node());
         if !draft.is_note {
             self.answered_at.get_or_insert(written_at);
@@ -133,14 +124,14 @@ impl Ticket {
             ctx.enqueue(Mail::new(&self.request.customer, subject, &draft.text));
         }
         self.comments += 1;
-        ctx.collection(&COMMENTS).insert(self.comments, Comment { author, written_at, draft, files });
-        Some(self.comments)
+        ctx.collection(&Ticket::COMMENTS).insert(self.comments, Comment { author, written_at, draft, files });
+        self.comments
     }
 
     /// A page of comments with their numbers, from `last` backwards.
     #[call]
     pub async fn comments(&self, last: u64, ctx: &mut Ctx<Self>) -> Result<Vec<(u64, Comment)>, Halt> {
-        Ok(ctx.collection(&COMMENTS).range(..=last).rev().limit(COMMENTS_PER_PAGE).page().await?.rows)
+        Ok(ctx.collection(&Ticket::COMMENTS).range(..=last).rev().limit(COMMENTS_PER_PAGE).page().await?.rows)
     }
 
     #[call]
@@ -150,22 +141,31 @@ impl Ticket {
         index: usize,
         ctx: &mut Ctx<Self>,
     ) -> Result<Option<StoredFile>, Halt> {
-        let comment = ctx.collection(&COMMENTS).get(&comment).await?;
+        let comment = ctx.collection(&Ticket::COMMENTS).get(&comment).await?;
         Ok(comment.and_then(|comment| comment.files.into_iter().nth(index)))
     }
 
     /// Makes the ticket urgent and returns it, if it still waits for its first answer.
     #[call]
     pub fn escalate(&mut self) -> Option<Ticket> {
-        let is_waiting = self.exists() && self.status == Status::Open && self.answered_at.is_none();
+        let is_waiting = self.status == Status::Open && self.answered_at.is_none();
         self.is_urgent |= is_waiting;
         is_waiting.then(|| self.clone())
     }
 }
 
 impl Ticket {
-    fn exists(&self) -> bool {
-        !self.organisation.is_empty()
+    pub fn new(organisation: Id<Organisation>, request: Request, opened_at: Timestamp) -> Ticket {
+        Ticket {
+            organisation,
+            request,
+            opened_at,
+            status: Status::Open,
+            assignee: None,
+            is_urgent: false,
+            answered_at: None,
+            comments: 0,
+        }
     }
 }
 

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, future::try_join_all};
 use serde::{Deserialize, Serialize};
-use throng::flow::Flow;
 use throng::jobs::{Job, JobCtx, JobOptions, JobResult};
+use throng::{flow::Flow, records::Id};
 
 use super::rows::{self, Verdict};
 use super::{DurableImportClient, Stage};
+use crate::Services;
+use crate::organisation::{DurableOrganisationClient, Organisation};
 use crate::ticket::{DurableTicketClient, Ticket};
-use crate::{Services, organisation::DurableOrganisationClient};
 
 const BATCH_SIZE: usize = 100;
 /// The calls of a job yield to those of users. An erasure waits longer than this for the last batch.
@@ -18,7 +19,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ImportTickets {
-    pub(super) organisation: String,
+    pub(super) organisation: Id<Organisation>,
     pub(super) run: u64,
 }
 
@@ -34,7 +35,7 @@ impl Job for ImportTickets {
     }
 
     async fn run(self, services: &Services, _: &JobCtx) -> JobResult<()> {
-        let process = services.imports.via(self.organisation.clone());
+        let process = services.imports.via(self.organisation);
         let import = process.read().await?;
         let file = match &import.file {
             Some(file) if import.run == self.run => file,
@@ -42,9 +43,9 @@ impl Job for ImportTickets {
         };
         let copy = tempfile::NamedTempFile::new()?;
         services.files.copy_to(file, copy.path()).await?;
-        let organisation = services.organisations.via(self.organisation.clone());
+        let organisation = services.organisations.via(self.organisation);
         let zone = organisation.read().await?.zone();
-        let tickets = || rows::tickets(copy.path(), import.format, zone.clone());
+        let tickets = || rows::tickets(copy.path(), import.format, self.organisation, zone.clone());
 
         let mut stage = import.stage;
         if stage == Stage::Checking {
@@ -75,7 +76,7 @@ impl ImportTickets {
         mut done: u64,
         total: u64,
     ) -> JobResult<Stage> {
-        let process = services.imports.via(self.organisation.clone());
+        let process = services.imports.via(self.organisation);
         let mut batches = tickets.stream(&services.node).skip(done as usize).chunks(BATCH_SIZE);
         while let Some(batch) = batches.next().await {
             if !process.advance(self.run, Stage::Storing { first_number, done, total }).await? {
@@ -84,8 +85,8 @@ impl ImportTickets {
             let mut calls = Vec::new();
             for ticket in batch {
                 let ticket = ticket?;
-                let process = services.tickets.via((self.organisation.clone(), first_number + done));
-                calls.push(async move { process.import(ticket).timeout(CALL_TIMEOUT).await });
+                let process = services.tickets.via((self.organisation, first_number + done));
+                calls.push(process.import(ticket).timeout(CALL_TIMEOUT).unless_exists());
                 done += 1;
             }
             try_join_all(calls).await?;

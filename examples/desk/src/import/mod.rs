@@ -6,9 +6,10 @@ mod job;
 mod rows;
 
 use serde::{Deserialize, Serialize};
-use throng::{files::StoredFile, flow::DateOrder, live::Validate, prelude::*};
+use throng::{files::StoredFile, flow::DateOrder, live::Validate, prelude::*, records::Id};
 
 pub(crate) use self::job::ImportTickets;
+use crate::organisation::Organisation;
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Import {
@@ -50,7 +51,7 @@ pub enum Stage {
     Stopped,
 }
 
-#[durable("imports")]
+#[durable("imports", key = Id<Organisation>)]
 impl Import {
     /// Returns false if another import is running.
     #[call]

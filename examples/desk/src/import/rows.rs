@@ -5,9 +5,10 @@ use std::path::Path;
 use jiff::tz::TimeZone;
 use serde::Deserialize;
 use throng::flow::{DateOrder, Files, Flow, FlowError, ItemFailure, RecordTime, RecordTimeError};
-use throng::{live::FormErrors, prelude::*};
+use throng::{live::FormErrors, prelude::*, records::Id};
 
 use super::Format;
+use crate::organisation::Organisation;
 use crate::ticket::{Request, Status, Ticket};
 
 const PROBLEMS_MAX: usize = 20;
@@ -31,12 +32,19 @@ pub(super) enum Verdict {
     Invalid { problems: Vec<String> },
 }
 
-pub(super) fn tickets(path: &Path, format: Format, zone: TimeZone) -> Flow<Ticket> {
+pub(super) fn tickets(
+    path: &Path,
+    format: Format,
+    organisation: Id<Organisation>,
+    zone: TimeZone,
+) -> Flow<Ticket> {
     let mut file = Files::new(path);
     if format.is_windows_1252 {
         file = file.windows_1252();
     }
-    Flow::<Row>::csv(file).ordered().try_map(move |row| row.into_ticket(&zone, format.date_order))
+    Flow::<Row>::csv(file)
+        .ordered()
+        .try_map(move |row| row.into_ticket(organisation, &zone, format.date_order))
 }
 
 /// Reads the whole file, and stores nothing.
@@ -66,7 +74,12 @@ fn shorten(reason: &str) -> String {
 }
 
 impl Row {
-    fn into_ticket(self, zone: &TimeZone, order: Option<DateOrder>) -> Result<Ticket, String> {
+    fn into_ticket(
+        self,
+        organisation: Id<Organisation>,
+        zone: &TimeZone,
+        order: Option<DateOrder>,
+    ) -> Result<Ticket, String> {
         let opened_at = self.opened_at.to_timestamp(zone, order).map_err(|error| match error {
             RecordTimeError::Ambiguous => "the date has two meanings; choose the order of dates".to_owned(),
             other => other.to_string(),
@@ -85,6 +98,6 @@ impl Row {
         let request =
             Request { customer: self.customer, subject: self.subject, description: self.description };
         FormErrors::of(&request).map_err(|errors| errors.to_string())?;
-        Ok(Ticket { request, opened_at, status, assignee, ..Ticket::default() })
+        Ok(Ticket { status, assignee, ..Ticket::new(organisation, request, opened_at) })
     }
 }

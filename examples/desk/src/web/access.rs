@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use throng::live::{Flash, LiveView, View};
 use throng::prelude::*;
+use throng::records::{Id, RecordServer};
 use throng::web::HttpError;
 use throng::web::axum::extract::{FromRequestParts, Path};
 use throng::web::axum::http::request::Parts;
@@ -20,7 +21,7 @@ const ROLE_TOO_LOW: &str = "Your role does not allow this.";
 /// A member of the organisation that the URL names. To others, that organisation does not exist.
 pub(super) struct Access {
     pub(super) services: Services,
-    pub(super) id: String,
+    pub(super) id: Id<Organisation>,
     pub(super) organisation: Organisation,
     /// The address under which the user was invited.
     pub(super) email: String,
@@ -30,7 +31,7 @@ pub(super) struct Access {
 
 #[derive(Deserialize)]
 struct OrganisationPath {
-    organisation: String,
+    organisation: Id<Organisation>,
 }
 
 impl FromRequestParts<Services> for Access {
@@ -45,9 +46,9 @@ impl FromRequestParts<Services> for Access {
 }
 
 impl Access {
-    async fn check(services: Services, id: String, user: User) -> Result<Access, HttpError> {
-        let process = services.organisations.via(id.clone());
-        let mut organisation = process.read().await?;
+    async fn check(services: Services, id: Id<Organisation>, user: User) -> Result<Access, HttpError> {
+        let process = services.organisations.via(id);
+        let mut organisation = process.read().optional().await?.ok_or_else(no_such_organisation)?;
         if organisation.member_of(&user.id).is_none() && organisation.open_invitation(&user.email).is_some() {
             match process.accept(user.email.clone(), user.id.clone()).await {
                 Ok(accepted) => organisation = accepted,
@@ -57,9 +58,8 @@ impl Access {
             }
         }
         let found = organisation.member_of(&user.id).or_else(|| organisation.open_invitation(&user.email));
-        let Some((email, member)) = found.map(|(email, member)| (email.clone(), member.clone())) else {
-            return Err(HttpError::not_found("There is no such organisation."));
-        };
+        let (email, member) = found.ok_or_else(no_such_organisation)?;
+        let (email, member) = (email.clone(), member.clone());
         Ok(Access { services, id, organisation, email, user_id: user.id, member })
     }
 
@@ -89,7 +89,7 @@ impl Access {
 
     /// Keeps a view's list of members current, and ends the view when its user's role changes.
     pub(super) fn follow<V: LiveView>(&self, view: &mut View<V>, access_of: fn(&mut V) -> &mut Access) {
-        view.watch("access", self.services.organisations.watch(&self.id), move |page, state, view| {
+        view.watch("access", self.services.organisations.watch(self.id), move |page, state, view| {
             let Ok(state) = state else { return };
             let access = access_of(page);
             match state {
@@ -109,22 +109,22 @@ impl Access {
         });
     }
 
-    pub(super) fn process(&self) -> DurableVia<Organisation> {
-        self.services.organisations.via(self.id.clone())
+    pub(super) fn process(&self) -> DurableVia<RecordServer<Organisation>> {
+        self.services.organisations.via(self.id)
     }
 
     pub(super) fn import(&self) -> DurableVia<Import> {
-        self.services.imports.via(self.id.clone())
+        self.services.imports.via(self.id)
     }
 
-    pub(super) fn ticket(&self, number: u64) -> DurableVia<Ticket> {
-        self.services.tickets.via((self.id.clone(), number))
+    pub(super) fn ticket(&self, number: u64) -> DurableVia<RecordServer<Ticket>> {
+        self.services.tickets.via((self.id, number))
     }
 
     /// Returns the ticket's number. A repeat with the same key gets the same ticket.
     pub(super) async fn open_ticket(&self, request: Request, key: String) -> Result<u64, CallError> {
         let number = self.process().reserve_numbers(1).idempotency_key(key).await?;
-        self.ticket(number).open(request).await?;
+        self.ticket(number).open(request).unless_exists().await?;
         Ok(number)
     }
 
@@ -137,6 +137,6 @@ impl Access {
     }
 }
 
-pub(super) fn no_such_ticket() -> HttpError {
-    HttpError::not_found("There is no such ticket.")
+fn no_such_organisation() -> HttpError {
+    HttpError::not_found("There is no such organisation.")
 }

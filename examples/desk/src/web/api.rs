@@ -4,7 +4,7 @@ use throng::live::{FormErrors, Query};
 use throng::web::axum::{Json, body::Body, extract::Path, http::StatusCode};
 use throng::web::{HttpError, IdempotencyKey};
 
-use super::access::{Access, no_such_ticket};
+use super::access::Access;
 use crate::import::{DurableImportClient, Format, Stage};
 use crate::organisation::Role;
 use crate::ticket::{Draft, DurableTicketClient, Request, Ticket};
@@ -18,7 +18,7 @@ pub(super) async fn open(access: Access, key: IdempotencyKey, Json(request): Jso
 }
 
 pub(super) async fn show(access: Access, Path((_, number)): Path<(String, u64)>) -> Answer<Ticket> {
-    access.ticket(number).read().await?.map(Json).ok_or_else(no_such_ticket)
+    Ok(Json(access.ticket(number).read().await?))
 }
 
 pub(super) async fn comment(
@@ -31,7 +31,7 @@ pub(super) async fn comment(
     FormErrors::of(&draft).map_err(invalid)?;
     let ticket = access.ticket(number);
     let call = ticket.comment(access.member.name.clone(), draft, Vec::new());
-    call.idempotency_key(key).await?.map(Json).ok_or_else(no_such_ticket)
+    Ok(Json(call.idempotency_key(key).await?))
 }
 
 pub(super) async fn import(

@@ -8,7 +8,7 @@ use throng::web::axum::extract::State;
 use throng::web::axum::response::{IntoResponse, Redirect, Response};
 
 use crate::validation::{NAME_LETTERS_MAX, check_length};
-use crate::{Services, accounts::User, organisation::DurableOrganisationClient, queries, random_id, samples};
+use crate::{Services, accounts::User, organisation::Organisation, queries, samples};
 
 #[derive(Deserialize)]
 pub(super) struct NewOrganisation {
@@ -46,8 +46,8 @@ pub(super) async fn create(
     let Some(new) = form.take() else {
         return organisations(&user, &services, layout, form).await;
     };
-    let id = random_id()?;
-    services.organisations.via(id.clone()).create(new.name, new.time_zone, user.email, new.owner).await?;
+    let organisation = Organisation::new(new.name, new.time_zone, user.email, new.owner);
+    let id = services.organisations.create(organisation).await?;
     Ok(Redirect::to(&format!("/o/{id}")).into_response())
 }
 

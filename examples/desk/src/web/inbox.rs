@@ -36,7 +36,7 @@ impl LiveView for Inbox {
         view.set_title("Inbox");
         access.follow(view, |inbox| &mut inbox.access);
         let rows = watch_rows(&access, &filter, view).await?;
-        let counts = queries::counts(&access.services.mirror, &access.id).watch();
+        let counts = queries::counts(&access.services.mirror, access.id).watch();
         let counts = view.watch_now("counts", counts, |inbox, counts, _| {
             if let Ok(counts) = counts {
                 inbox.counts = counts.rows;
@@ -168,7 +168,7 @@ async fn watch_rows(
     filter: &Filter,
     view: &mut View<Inbox>,
 ) -> Result<Vec<InboxRow>, QueryError> {
-    let tickets = queries::inbox(&access.services.mirror, &access.id, filter).watch();
+    let tickets = queries::inbox(&access.services.mirror, access.id, filter).watch();
     let first = view.watch_now("tickets", tickets, |inbox, tickets, _| {
         inbox.is_stale = tickets.is_err();
         if let Ok(tickets) = tickets {

@@ -8,7 +8,7 @@ use throng::prelude::*;
 use throng::web::HttpError;
 use throng::web::axum::{extract::Path, http::HeaderMap, response::Response};
 
-use super::access::{Access, no_such_ticket};
+use super::access::Access;
 use super::layout::{badge, file_input, person, stale_notice, workspace};
 use crate::organisation::Role;
 use crate::ticket::{Change, Comment, Draft, DurableTicketClient, Status, Ticket};
@@ -55,11 +55,11 @@ impl LiveView for TicketPage {
     async fn mount(args: Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
         let (access, Path((_, number)), Query(paging)) = args;
         let until = paging.until.unwrap_or(u64::MAX);
-        let ticket = access.ticket(number).read().await?.ok_or_else(no_such_ticket)?;
+        let ticket = access.ticket(number).read().await?;
         let comments = access.ticket(number).comments(until).await?;
         view.set_title(&ticket.request.subject);
         access.follow(view, |page| &mut page.access);
-        let changes = access.services.tickets.watch(&(access.id.clone(), number));
+        let changes = access.services.tickets.watch((access.id, number));
         view.watch("ticket", changes, move |page, ticket, view| match ticket {
             Ok(Some(ticket)) => page.update(ticket, until, view),
             Ok(None) => {

@@ -18,7 +18,7 @@ impl Job for CloseOldTickets {
             "SELECT organisation, number FROM tickets WHERE status = 'Open' AND opened_at < '2021-01-01'";
         let close = async |key| services.tickets.via(key).change(Change::Status(Status::Closed)).await;
         for keys in services.mirror.query::<TicketKey>(sql, ()).all_tenants().all().await?.chunks(50) {
-            try_join_all(keys.iter().cloned().map(close)).await?;
+            try_join_all(keys.iter().copied().map(close)).await?;
         }
         Ok(())
     }

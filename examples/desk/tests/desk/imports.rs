@@ -3,7 +3,7 @@
 use desk::ticket::{DurableTicketClient, Status};
 
 use crate::CSV_HEADER;
-use crate::site::{Site, import};
+use crate::site::{Site, id, import};
 
 #[tokio::test]
 async fn each_export_gives_the_same_ticket() {
@@ -14,7 +14,7 @@ async fn each_export_gives_the_same_ticket() {
                      Café;c@example.com;03.04.2026 14:30:00;closed;;\"one,\ntwo\"\r\n;;;;;\r\n";
     for (number, file, order) in [(1, &*comma, "MonthFirst"), (2, semicolon, "")] {
         assert_eq!(import(&ada, file.as_bytes(), order).await, "The import is finished. New tickets: 1");
-        let ticket = site.app.tickets.via(("a".into(), number)).read().await.unwrap().unwrap();
+        let ticket = site.app.tickets.via((id("a"), number)).read().await.unwrap();
         assert_eq!([ticket.request.subject, ticket.request.description], ["Café", "one,\ntwo"]);
         assert_eq!(ticket.opened_at.to_string(), "2026-04-03T12:30:00Z");
         assert_eq!(ticket.status, Status::Closed);

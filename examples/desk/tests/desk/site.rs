@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use desk::Services;
 use desk::accounts::{Mail, Mailer};
-use desk::organisation::DurableOrganisationClient;
+use desk::organisation::Organisation;
+use throng::records::Id;
 use throng::web::axum::http::{Request, Response};
 use throng_test::live::{TestBrowser, TestPage};
 use throng_test::{TestApp, advance};
@@ -21,11 +22,10 @@ impl Site {
     pub(crate) async fn start() -> Site {
         let (mailer, mails) = Mailer::recording();
         let app = TestApp::start(desk::app().provide(mailer)).await;
-        for (id, owner) in [("a", "ada"), ("b", "bob")] {
-            let process = app.organisations.via(id.into());
-            let created =
-                process.create(id.to_uppercase(), "Europe/Berlin".into(), email(owner), owner.into());
-            assert!(created.await.unwrap());
+        for (name, owner) in [("a", "ada"), ("b", "bob")] {
+            let organisation =
+                Organisation::new(name.to_uppercase(), "Europe/Berlin".into(), email(owner), owner.into());
+            app.organisations.create_at(id(name), organisation).await.unwrap();
         }
         Site { app, mails }
     }
@@ -50,6 +50,10 @@ impl Site {
     pub(crate) async fn recipients(&self, subject: &str) -> Vec<String> {
         self.mails(subject).await.into_iter().map(|mail| mail.to).collect()
     }
+}
+
+pub(crate) fn id(organisation: &str) -> Id<Organisation> {
+    organisation.parse().unwrap()
 }
 
 pub(crate) fn email(name: &str) -> String {

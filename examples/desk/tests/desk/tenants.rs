@@ -10,7 +10,7 @@ use throng::{accounts::AuthOptions, overload::Quota};
 use throng_test::{advance, live::TestBrowser};
 
 use crate::PASSWORD;
-use crate::site::{Site, answer, email, invite, open_ticket, send};
+use crate::site::{Site, answer, email, id, invite, open_ticket, send};
 
 const FILE: &str = "/o/a/tickets/1/files/1/0";
 const WRITES: [&str; 3] = ["/o/a/api/tickets", "/o/a/api/tickets/1/comments", "/o/a/api/import"];
@@ -68,7 +68,7 @@ async fn a_viewer_changes_nothing_and_a_removed_member_loses_open_pages() {
     }
     let mut ticket = cy.open("/o/a/tickets/1").await;
     assert!(ticket.push("Change", json!({ "Urgent": true })).await["refused"].is_string());
-    assert!(!site.app.tickets.via(("a".into(), 1)).read().await.unwrap().unwrap().is_urgent);
+    assert!(!site.app.tickets.via((id("a"), 1)).read().await.unwrap().is_urgent);
 
     members.wait_for(".members button").await;
     members.click(".members button").await;
@@ -83,7 +83,7 @@ async fn an_erasure_removes_tickets_comments_and_files_of_one_organisation() {
     let ada = site.user("ada").await;
     store_secrets(&ada).await;
     open_ticket(&site.user("bob").await, "b", "It stays").await;
-    let ticket = site.app.tickets.via(("a".into(), 1));
+    let ticket = site.app.tickets.via((id("a"), 1));
     let file = ticket.file(1, 0).await.unwrap().unwrap();
 
     let mut page = ada.load("/o/a/erase").await;
@@ -94,10 +94,9 @@ async fn an_erasure_removes_tickets_comments_and_files_of_one_organisation() {
     }
     advance(Duration::from_secs(120)).await;
 
-    assert!(ticket.read().await.unwrap().is_none());
-    assert!(ticket.comments(u64::MAX).await.unwrap().is_empty());
+    assert!(ticket.read().optional().await.unwrap().is_none());
     assert!(site.app.files.read(&file).await.is_err());
-    assert_eq!(site.app.organisations.via("a".into()).read().await.unwrap().name, "");
+    assert!(site.app.organisations.get(id("a")).optional().await.unwrap().is_none());
     let subjects =
         site.app.mirror.query::<(String,)>("SELECT subject FROM tickets", ()).all_tenants().all().await;
     assert_eq!(*subjects.unwrap(), [("It stays".to_owned(),)]);
@@ -128,7 +127,7 @@ async fn a_membership_follows_the_account_and_not_its_address() {
         assert_eq!(send(&successor, "GET", "/o/a", "").await.status(), 404);
         assert_eq!(successor.load("/").await.count("main a"), 0);
     }
-    site.app.organisations.via("a".into()).remind(Some(email("cy")), 1).await.unwrap();
+    site.app.organisations.via(id("a")).remind(Some(email("cy")), 1).await.unwrap();
     assert_eq!(site.recipients("still waiting").await, [email("new-cy")]);
 }
 
