@@ -15,7 +15,8 @@ pub async fn create(
     key: IdempotencyKey,
     cart: Json<Cart>,
 ) -> Result<Json<String>> {
-    Ok(Json(place(&shop, user, &key.to_string(), cart.0).await?))
+    // The id of an order has its user already, and has to be the same in each release.
+    Ok(Json(place(&shop, user, key.as_sent(), cart.0).await?))
 }
 
 pub async fn show(user: User, shop: State<Shop>, Path(id): Path<String>) -> Result<Json<Details>> {
