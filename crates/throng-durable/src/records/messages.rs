@@ -1,7 +1,8 @@
 //! The messages that each record has. Their names and fields are a stored format.
 
-use std::{collections::BTreeSet, marker::PhantomData};
+use std::{collections::BTreeSet, marker::PhantomData, sync::Arc};
 
+use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use throng_runtime::{Ctx, Exit, Handled, Handler, Message};
 
@@ -36,11 +37,11 @@ pub struct Delete;
 pub(super) struct ReserveId;
 
 pub(super) fn accept<T: Record>(messages: &mut AcceptedMessages<RecordServer<T>>) {
-    messages.add_with::<Insert<T>>(turn::handle::<T, Insert<T>, true>, false);
-    messages.add_with::<Get<T>>(turn::handle::<T, Get<T>, false>, false);
-    messages.add_with::<Delete>(turn::handle::<T, Delete, false>, false);
-    messages.add_with::<Settle>(turn::handle::<T, Settle, false>, false);
-    messages.add_with::<ReserveId>(dispatch::handle::<RecordServer<T>, ReserveId>, false);
+    messages.add_unlocked::<Insert<T>>(turn::handle::<T, Insert<T>, true>);
+    messages.add_unlocked::<Get<T>>(turn::handle::<T, Get<T>, false>);
+    messages.add_unlocked::<Delete>(turn::handle::<T, Delete, false>);
+    messages.add_unlocked::<Settle>(turn::handle::<T, Settle, false>);
+    messages.add_unlocked::<ReserveId>(dispatch::handle::<RecordServer<T>, ReserveId>);
 }
 
 impl<T: Record> Message for Insert<T> {
@@ -112,26 +113,37 @@ impl DurableMessage for Settle {
 }
 
 impl<T: Record> Handler<Settle> for RecordServer<T> {
-    async fn handle(&mut self, Settle { targets, items }: Settle, ctx: &mut Ctx<Self>) -> Handled<Settle> {
+    async fn handle(&mut self, message: Settle, ctx: &mut Ctx<Self>) -> Handled<Settle> {
         let gate = OutputGate::of(ctx).map_err(Exit::from)?;
-        let Some(missing) = turn::missing_targets(&gate, &targets).await else { return Ok(()) };
-        if missing.is_empty() {
-            return Ok(());
-        }
-        if is_deleted_with(&self.references(), &missing) {
-            ctx.delete();
-            return Ok(());
-        }
-        self.record()?.clear_references(&missing);
-        for (collection, key) in &items {
-            let mut declared = gate.namespace.server.collections.iter();
-            if let Some(declared) = declared.find(|declared| declared.name == collection) {
-                let access = Access { gate: gate.clone(), name: declared.name, types: declared.types };
-                settle_item(&access, key, &missing).await.map_err(Exit::from)?;
-            }
+        match settle(gate, message, self.references()).await.map_err(Exit::from)? {
+            Some(missing) => self.record()?.clear_references(&missing),
+            None => ctx.delete(),
         }
         Ok(())
     }
+}
+
+/// Settles the items, and returns the targets that the state has to clear, or `None` if the record goes.
+/// It is outside the handler, which is compiled for each type of record.
+fn settle(
+    gate: Arc<OutputGate>,
+    Settle { targets, items }: Settle,
+    references: Vec<Reference>,
+) -> BoxFuture<'static, Result<Option<BTreeSet<Target>>, DurableError>> {
+    Box::pin(async move {
+        let missing = turn::missing_targets(&gate, &targets).await.unwrap_or_default();
+        if is_deleted_with(&references, &missing) {
+            return Ok(None);
+        }
+        for (collection, key) in items.iter().filter(|_| !missing.is_empty()) {
+            let mut declared = gate.namespace.server.collections.iter();
+            if let Some(declared) = declared.find(|declared| declared.name == collection) {
+                let access = Access { gate: gate.clone(), name: declared.name, types: declared.types };
+                settle_item(&access, key, &missing).await?;
+            }
+        }
+        Ok(Some(missing))
+    })
 }
 
 async fn settle_item(access: &Access, key: &Blob, missing: &BTreeSet<Target>) -> Result<(), DurableError> {

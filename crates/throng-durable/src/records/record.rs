@@ -69,7 +69,7 @@ impl<T: Record> Methods<'_, T> {
     where
         RecordServer<T>: Handler<M>,
     {
-        self.0.add_with::<M>(turn::handle::<T, M, CREATES>, true);
+        self.0.add_with::<M>(turn::handle::<T, M, CREATES>);
     }
 }
 

@@ -122,40 +122,45 @@ impl<S: DurableServer> AcceptedMessages<S> {
         self.add_as::<M, M, M::Reply>()
     }
 
-    /// Accepts a message that needs another dispatch. Throng's own messages are not in the lock file.
-    pub(crate) fn add_with<M: DurableMessage>(&mut self, handle: Handle<S>, is_locked: bool)
-    where
-        S: Handler<M>,
-    {
-        self.add::<M>();
-        *self.handlers.last_mut().expect("it was just added") = (M::NAME, handle);
-        if !is_locked {
-            #[cfg(feature = "schema")]
-            self.types.parts.retain(|part| part.label != M::NAME);
-        }
+    /// Accepts a message that needs another dispatch.
+    pub(crate) fn add_with<M: DurableMessage>(&mut self, handle: Handle<S>) {
+        self.add_unlocked::<M>(handle);
+        self.lock::<M, M::Reply>(M::NAME);
+    }
+
+    /// Accepts a message of Throng's own, which is not in the lock file.
+    pub(crate) fn add_unlocked<M: DurableMessage>(&mut self, handle: Handle<S>) {
+        let decode: Decode = |bytes| stored::decode::<M>(bytes).map(drop).map_err(|error| error.to_string());
+        self.types.decoders.push((M::NAME, decode));
+        self.handlers.push((M::NAME, handle));
+        self.names.add(M::NAME, dispatch::send_ticket::<S, M>, from_json::<M>, M::IS_READ_ONLY);
     }
 
     /// Accepts a message that wraps the application's arguments and reply. The lock file has only those.
-    #[cfg_attr(
-        not(feature = "schema"),
-        allow(clippy::extra_unused_type_parameters, reason = "only tests trace")
-    )]
     pub(crate) fn add_as<M: DurableMessage, Arguments, Reply>(&mut self) -> &mut Self
     where
         S: Handler<M>,
         Arguments: Serialize + DeserializeOwned,
         Reply: Serialize + DeserializeOwned,
     {
-        let decode: Decode = |bytes| stored::decode::<M>(bytes).map(drop).map_err(|error| error.to_string());
-        self.types.decoders.push((M::NAME, decode));
-        #[cfg(feature = "schema")]
-        self.types.parts.extend([
-            Part::of::<Arguments>(Role::Arguments, M::NAME),
-            Part::of::<Reply>(Role::Reply, M::NAME),
-        ]);
-        self.handlers.push((M::NAME, dispatch::handle::<S, M>));
-        self.names.add(M::NAME, dispatch::send_ticket::<S, M>, from_json::<M>, M::IS_READ_ONLY);
+        self.add_unlocked::<M>(dispatch::handle::<S, M>);
+        self.lock::<Arguments, Reply>(M::NAME);
         self
+    }
+
+    #[cfg_attr(
+        not(feature = "schema"),
+        allow(unused_variables, clippy::extra_unused_type_parameters, reason = "only tests trace")
+    )]
+    fn lock<Arguments, Reply>(&mut self, name: &'static str)
+    where
+        Arguments: Serialize + DeserializeOwned,
+        Reply: Serialize + DeserializeOwned,
+    {
+        #[cfg(feature = "schema")]
+        self.types
+            .parts
+            .extend([Part::of::<Arguments>(Role::Arguments, name), Part::of::<Reply>(Role::Reply, name)]);
     }
 }
 
