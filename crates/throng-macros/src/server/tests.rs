@@ -41,7 +41,7 @@ fn a_method_becomes_a_message_a_handler_and_a_method_of_the_client() {
         ),
     );
     assert_has(&written, quote!(impl ::throng::Handler<TakeSome> for Account));
-    assert_has(&written, quote!(::core::result::Result::Ok(Self::take_some(self, amount, __ctx).await)));
+    assert_has(&written, quote!(::core::result::Result::Ok(Account::take_some(self, amount, __ctx).await)));
     assert_has(&written, quote!(pub trait AccountClient: ::throng::Address<Account>));
     assert_has(&written, quote!(fn take_some(&self, amount: u64) -> ::throng::Call<Account, TakeSome>));
     assert_eq!(written.matches("Less.").count(), 3, "the method, the message, the client");
@@ -69,7 +69,7 @@ fn a_result_with_halt_is_returned_unchanged() {
         &written,
         quote!({
             let Audit = __message;
-            Self::audit(self)
+            Account::audit(self)
         }),
     );
 }

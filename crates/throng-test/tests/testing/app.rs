@@ -134,7 +134,7 @@ async fn a_job_that_was_not_added_fails_the_test() {
 }
 
 #[tokio::test(start_paused = true)]
-#[should_panic(expected = "rename the newer `#[durable]`")]
+#[should_panic(expected = "rename the newer `#[record]` or `#[durable]`")]
 async fn two_processes_of_one_name_end_the_start() {
     #[derive(Default, Serialize, Deserialize)]
     struct Basket(u64);
