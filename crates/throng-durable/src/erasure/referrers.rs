@@ -204,7 +204,7 @@ fn item_calls(
         if !calls.last().is_some_and(|last| last.key == key && last.bytes + bytes <= ITEM_BYTES_PER_CALL) {
             calls.push(ItemCall { key: key.to_owned(), settle: Settle::default(), bytes: 0 });
         }
-        let call = calls.last_mut().expect("one was just added");
+        let call = calls.last_mut().expect("a call was added above unless the last one has room");
         call.settle.targets.extend(targets);
         call.settle.items.insert((collection.to_owned(), item.to_vec().into()));
         call.bytes += bytes;

@@ -86,13 +86,13 @@ pub enum DurableError {
     #[error("the aggregate was erased, and takes no further commands; use another id")]
     Erased,
     /// No [record](crate::records) has this key: it was never created, or it was deleted.
-    #[error("the record does not exist")]
+    #[error("the record does not exist: it was never created, or was deleted; `.optional()` gives `None`")]
     NotFound,
     /// A [record](crate::records) cannot be created, because one has its key already.
-    #[error("the record exists already")]
+    #[error("a record with this key exists already; use another key, or `.unless_exists()`")]
     AlreadyExists,
     /// The handler has added a reference to a [record](crate::records) that does not exist.
-    #[error("the field `{field}` refers to a record that does not exist")]
+    #[error("the field `{field}` refers to a record that does not exist; nothing was changed")]
     MissingTarget {
         /// The name of the field.
         field: Arc<str>,

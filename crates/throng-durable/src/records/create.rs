@@ -79,7 +79,7 @@ impl<T: Record<Key = Id<T>>> Create<T> {
         let Create { records, mut record, timeout, .. } = self;
         let reserving = Id::of_uuid((SipHasher13::new().hash(key.as_bytes()) % RESERVING_KEYS).into());
         let reserved = records.via(reserving).call(ReserveId).idempotency_key(&*key).timeout(timeout).await?;
-        let id = reserved.as_str().parse().expect("it is an id");
+        let id = reserved.as_str().parse().expect("the ids of all record types have the same syntax");
         // The process sets this time, and a repeat has to have the same values.
         record.set_creation_time(SystemTime::UNIX_EPOCH);
         match records.via(id).call(Insert { record }).idempotency_key(CREATION_KEY).timeout(timeout).await {

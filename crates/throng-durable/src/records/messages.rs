@@ -131,11 +131,15 @@ fn settle(
     references: Vec<Reference>,
 ) -> BoxFuture<'static, Result<Option<BTreeSet<Target>>, DurableError>> {
     Box::pin(async move {
+        // After an error of the store, the handler counts for nothing.
         let missing = turn::missing_targets(&gate, &targets).await.unwrap_or_default();
+        if missing.is_empty() {
+            return Ok(Some(missing));
+        }
         if is_deleted_with(&references, &missing) {
             return Ok(None);
         }
-        for (collection, key) in items.iter().filter(|_| !missing.is_empty()) {
+        for (collection, key) in &items {
             let mut declared = gate.namespace.server.collections.iter();
             if let Some(declared) = declared.find(|declared| declared.name == collection) {
                 let access = Access { gate: gate.clone(), name: declared.name, types: declared.types };

@@ -162,17 +162,17 @@ async fn u120_a_deletion_reaches_more_items_than_one_handler_can_write() {
 #[tokio::test(start_paused = true)]
 async fn u119_a_call_that_refers_to_a_missing_record_changes_nothing() {
     let blog = Blog::in_memory().await;
-    let (ada, nobody) = (blog.author("Ada").await, blog.authors.new_id());
-    let error = blog.articles.create(article(nobody)).await.unwrap_err();
+    let (ada, missing_author) = (blog.author("Ada").await, blog.authors.new_id());
+    let error = blog.articles.create(article(missing_author)).await.unwrap_err();
     assert_eq!(FieldError::of_call(&error).unwrap().field, "author");
     assert_eq!(HttpError::from(error).status(), 422);
 
     let id = blog.articles.create(article(ada)).await.unwrap();
     let process = blog.articles.via(id);
     let missing = |field: &str| DurableError::MissingTarget { field: field.into() };
-    assert_eq!(cause(process.review(nobody).idempotency_key("1").await), missing("reviewer"));
-    assert_eq!(cause(process.favour(nobody).await), missing("favourites"));
-    let comment = Comment { author: ada, mentions: vec![ada, nobody], text: String::new() };
+    assert_eq!(cause(process.review(missing_author).idempotency_key("1").await), missing("reviewer"));
+    assert_eq!(cause(process.favour(missing_author).await), missing("favourites"));
+    let comment = Comment { author: ada, mentions: vec![ada, missing_author], text: String::new() };
     assert_eq!(cause(process.comment(1, comment).await), missing("mentions"));
     assert_eq!(process.items().await.unwrap(), (Vec::new(), Vec::new()));
 
