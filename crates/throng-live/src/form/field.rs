@@ -8,9 +8,9 @@ use std::{
 use super::{
     State,
     names::{base_name, prefixes},
-    reader::boolean,
     rendered,
     texts::Origin,
+    untyped::boolean,
 };
 
 pub(super) type Attributes = Vec<(&'static str, String)>;

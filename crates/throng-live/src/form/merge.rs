@@ -7,10 +7,10 @@ use serde::Deserialize;
 use super::{
     mark::Mark,
     names::{Values, as_row, base_name, is_in_row, prefixes},
-    reader::boolean,
     rendered::RenderedForm,
     row_token::{ChangedRows, SEPARATOR},
     texts::{BYTES_MAX, FIELDS_MAX, Texts, is_within_limits},
+    untyped::boolean,
 };
 
 /// Fields stay when they leave the page, so a form can grow to this multiple of the limits of one event.

@@ -35,6 +35,7 @@ mod taken;
 mod tests;
 mod texts;
 mod tree;
+mod untyped;
 
 use std::{any::type_name, fmt, mem, sync::Arc};
 
@@ -95,8 +96,9 @@ const WHOLE_FORM: &str = "";
 /// The error of a type's own `Deserialize` or `TryFrom` is shown if it is a sentence, with a capital letter
 /// and a full stop. Other errors are written for programmers, and become "Enter a valid value."
 ///
-/// Enums have unit variants. Under `#[serde(flatten)]`, `tag` and `untagged`, serde hides the types of the
-/// fields, so only text can be read there; use nested names instead.
+/// Enums have unit variants. Under `#[serde(flatten)]`, `tag` and `untagged`, and within a
+/// `serde_json::Value`, serde hides the types of the fields. A number, a boolean or a list of the edited
+/// record keeps its kind there. Any other field is read as text; use nested names instead.
 ///
 /// # Saving
 ///
@@ -244,7 +246,7 @@ impl<T> Form<T> {
     #[cfg(feature = "durable")]
     pub fn show_error(&mut self, error: throng_runtime::CallError) -> Result<(), throng_runtime::CallError> {
         let refused = throng_durable::records::FieldError::of_call(&error).ok_or(error)?;
-        self.add_error(&refused.field, refused.message);
+        self.add_error(&refused.field, translate(refused.message));
         Ok(())
     }
 

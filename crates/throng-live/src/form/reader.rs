@@ -11,6 +11,7 @@ use super::{
     passes::{Findings, ReadError},
     shape::Names,
     tree::Tree,
+    untyped::{Kind, boolean, is_json_value},
 };
 use crate::language::translate;
 
@@ -45,7 +46,11 @@ impl<'a> Reader<'a> {
 
     fn items(self) -> Items<'a> {
         let list = &self.tree.name;
-        let item = |index: usize| Tree::item(child_name(list, &index.to_string()), self.tree.texts[index]);
+        let stored = if self.tree.texts.is_empty() { None } else { self.tree.stored_item() };
+        let item = |index: usize| Tree {
+            stored,
+            ..Tree::item(child_name(list, &index.to_string()), self.tree.texts[index])
+        };
         let texts = (0..self.tree.texts.len()).map(item).map(Cow::Owned);
         self.findings.shape.rows.remove(list);
         let mut rest: Vec<_> = texts.chain(self.tree.rows().into_iter().map(Cow::Borrowed)).collect();
@@ -59,7 +64,9 @@ impl<'a> Reader<'a> {
         // A blank entry of a map is no entry.
         let is_struct = findings.shape.structs.contains_key(&tree.name);
         let filled = tree.children.iter().filter(|(_, child)| {
-            child.json.is_some() || (is_struct && child.is_cleared) || !child.is_blank()
+            let is_unticked =
+                is_json_value(type_name) && matches!(Kind::of(child.stored), Some(Kind::Bool | Kind::List));
+            child.json.is_some() || (is_struct && child.is_cleared) || is_unticked || !child.is_blank()
         });
         let mut rest: BTreeMap<_, _> =
             filled.map(|(key, child)| (key.as_str(), Cow::Borrowed(child))).collect();
@@ -99,12 +106,18 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        if !self.tree.children.is_empty() {
-            self.deserialize_map(visitor)
-        } else if self.tree.filled_texts().count() > 1 {
-            self.deserialize_seq(visitor)
-        } else {
-            self.deserialize_str(visitor)
+        let has_text = !self.tree.is_blank();
+        match Kind::to_read(type_name::<V::Value>(), self.tree.stored, self.text()) {
+            Some(Kind::List) if !self.tree.is_item => self.deserialize_seq(visitor),
+            _ if !self.tree.children.is_empty() => self.deserialize_map(visitor),
+            Some(Kind::Bool) => self.deserialize_bool(visitor),
+            _ if self.tree.filled_texts().count() > 1 => self.deserialize_seq(visitor),
+            Some(Kind::Integer) if has_text => match number::integer(self.text(), u64::MIN, u64::MAX) {
+                Ok(number) => visitor.visit_u64(number),
+                Err(_) => self.deserialize_i64(visitor),
+            },
+            Some(Kind::Float) if has_text => self.deserialize_f64(visitor),
+            _ => self.deserialize_str(visitor),
         }
     }
 
@@ -242,12 +255,4 @@ where
             .map_err(|_| findings.json_failed(tree));
     }
     seed.deserialize(Reader { tree, findings }).map_err(|error| findings.field_failed(tree, error))
-}
-
-pub(super) fn boolean(text: &str) -> Option<bool> {
-    match text {
-        "true" | "on" | "yes" | "1" => Some(true),
-        "false" | "off" | "no" | "0" | "" => Some(false),
-        _ => None,
-    }
 }

@@ -17,6 +17,8 @@ pub(super) struct Tree<'a> {
     pub(super) texts: Vec<&'a str>,
     /// The part of the record, if nothing in it was edited.
     pub(super) json: Option<&'a str>,
+    /// The part of the record that the texts replace. For a new row or text of a list, that list's first.
+    pub(super) stored: Option<&'a str>,
     pub(super) children: BTreeMap<String, Tree<'a>>,
     /// Whether this is one text of a list, or a key.
     pub(super) is_item: bool,
@@ -48,6 +50,9 @@ impl<'a> Tree<'a> {
         {
             root.add_record(&record.json, &edited, &edited.iter().flat_map(|name| prefixes(name)).collect());
         }
+        if let Some(record) = &texts.record {
+            root.add_stored(&record.json);
+        }
         root
     }
 
@@ -72,6 +77,25 @@ impl<'a> Tree<'a> {
                 self.child(&key).add_record(json, edited, with_edits);
             }
         }
+    }
+
+    fn add_stored(&mut self, json: &'a str) {
+        self.stored = Some(json);
+        if self.json.is_some() || self.children.is_empty() {
+            return;
+        }
+        let members = BTreeMap::from_iter(record::children(json).unwrap_or_default());
+        let first_row = members.get("0").filter(|_| json.starts_with('['));
+        for (key, child) in &mut self.children {
+            if let Some(stored) = members.get(key).or(first_row) {
+                child.add_stored(stored);
+            }
+        }
+    }
+
+    /// The first item of the stored list.
+    pub(super) fn stored_item(&self) -> Option<&'a str> {
+        Some(record::children(self.stored?)?.first()?.1)
     }
 
     pub(super) fn filled_texts(&self) -> impl DoubleEndedIterator<Item = &'a str> {

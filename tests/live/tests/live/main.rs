@@ -23,6 +23,7 @@ mod processes;
 mod rows;
 mod support;
 mod test_browser;
+mod untyped_edits;
 mod updates;
 mod uploads;
 mod visitors;
