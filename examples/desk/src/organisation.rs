@@ -4,21 +4,15 @@ use std::collections::BTreeMap;
 
 use jiff::{Timestamp, tz::TimeZone};
 use serde::{Deserialize, Serialize};
+use throng::prelude::*;
 use throng::records::{Record, RecordServer, methods};
-use throng::{prelude::*, queries::Index};
 
 use crate::{SiteUrl, accounts::Mail, erasure::Erase, membership::MailMember};
 
 const MEMBERS_MAX: usize = 1_000;
 
-/// The name of an organisation, by the account of each member and by the address of each open invitation.
-pub const BY_MEMBER: Index<RecordServer<Organisation>, String, String> =
-    Index::new("member", |state: &Option<Organisation>| {
-        state.iter().flat_map(Organisation::member_entries).collect()
-    });
-
 #[derive(Clone, Serialize, Deserialize, Record)]
-#[record("organisations", env = SiteUrl, indexes = [BY_MEMBER])]
+#[record("organisations", env = SiteUrl)]
 pub struct Organisation {
     pub name: String,
     pub time_zone: String,
@@ -163,11 +157,6 @@ impl Organisation {
 
     pub fn zone(&self) -> TimeZone {
         TimeZone::get(&self.time_zone).unwrap_or(TimeZone::UTC)
-    }
-
-    fn member_entries(&self) -> impl Iterator<Item = (String, String)> {
-        let members = self.members.iter().map(|(email, member)| member.account.as_ref().unwrap_or(email));
-        members.map(|member| (member.clone(), self.name.clone()))
     }
 
     /// Owners cannot change themselves, so one owner always stays.

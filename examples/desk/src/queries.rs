@@ -1,22 +1,20 @@
 //! The SQL mirror, and the questions that pages ask it.
 
-use std::collections::BTreeSet;
-
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use throng::mirror::{Mirror, MirrorBuilder, SqlQuery, query};
-use throng::queries::QueryError;
 use throng::records::{Id, Records};
 
-use crate::organisation::{BY_MEMBER, Organisation};
 use crate::ticket::{Request, Status, Ticket};
-use crate::{Services, accounts::User};
+use crate::{accounts::User, organisation::Organisation};
 
 pub(crate) const PAGE_ROWS: usize = 25;
 
+/// The `login` of a member is the id of their account, or their address until they accept the invitation.
 const SCHEMA: &str = "
-    CREATE TABLE members (organisation TEXT TENANT, organisation_name TEXT, email TEXT, name TEXT);
+    CREATE TABLE members (organisation TEXT TENANT, organisation_name TEXT, email TEXT, name TEXT, login TEXT);
     CREATE INDEX members_email ON members (email, organisation);
+    CREATE INDEX members_login ON members (login);
     CREATE VIRTUAL TABLE words USING fts5 (number UNINDEXED, scope, text);";
 
 /// The query of the inbox. Its variants differ in their source of tickets, and in their order.
@@ -83,7 +81,8 @@ pub(crate) fn mirror((organisations, tickets): (Records<Organisation>, Records<T
         .records(&tickets)
         .rows(&organisations, |id, organisation, rows| {
             for (email, member) in &organisation.members {
-                rows.insert("members", (id, &organisation.name, email, &member.name));
+                let login = member.account.as_ref().unwrap_or(email);
+                rows.insert("members", (id, &organisation.name, email, &member.name, login));
             }
         })
         .rows(&tickets, |(id, number), ticket, rows| {
@@ -119,20 +118,8 @@ pub(crate) fn counts(mirror: &Mirror, organisation: Id<Organisation>) -> SqlQuer
 }
 
 /// The names and ids of the organisations of which a user is a member, or that have invited the user.
-pub(crate) async fn organisations(
-    services: &Services,
-    user: &User,
-) -> Result<BTreeSet<(String, Id<Organisation>)>, QueryError> {
-    let members = [user.id.clone(), user.email.clone()];
-    match services.organisations.durable().query(&BY_MEMBER).one_of(members).page().await {
-        Ok(page) => Ok(page.rows.into_iter().map(|row| (row.summary, row.key)).collect()),
-        // Nodes of release 0.1.4 lack the index, and know their members only by address.
-        Err(QueryError::Building { .. }) => {
-            const SQL: &str = "SELECT organisation_name, organisation FROM members WHERE email = ?";
-            let memberships =
-                query!(services.mirror, (String, Id<Organisation>), SQL, user.email).all_tenants();
-            Ok(memberships.all().await?.into_iter().collect())
-        }
-        Err(error) => Err(error),
-    }
+pub(crate) fn organisations(mirror: &Mirror, user: &User) -> SqlQuery<(String, Id<Organisation>)> {
+    const SQL: &str = "SELECT DISTINCT organisation_name, organisation FROM members WHERE login IN (?, ?)
+                       ORDER BY sort_key(organisation_name)";
+    query!(mirror, (String, Id<Organisation>), SQL, user.id, user.email).all_tenants()
 }

@@ -81,12 +81,12 @@ async fn organisations(
     layout: Layout,
     form: Form<NewOrganisation>,
 ) -> Result<Response, HttpError> {
-    let organisations = queries::organisations(services, user).await?;
+    let organisations = queries::organisations(&services.mirror, user).all().await?;
     let page = html! {
         <main class="account">
             <h1>"Your organisations"</h1>
             <p if={organisations.is_empty()} class="muted">"Ask an owner to invite you, or create one."</p>
-            <p for={(name, id) in &organisations}><a href={format!("/o/{id}")}>{name}</a></p>
+            <p for={(name, id) in organisations.iter()}><a href={format!("/o/{id}")}>{name}</a></p>
             <h2>"A new organisation"</h2>
             <form method="post" action="/">
                 {form.field("name").input("text", "Organisation")}
