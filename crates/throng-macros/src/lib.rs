@@ -133,7 +133,7 @@ pub fn derive_item(input: TokenStream) -> TokenStream {
 
 /// Gives a record or an item a table, with a column for each field.
 ///
-/// A field can have `#[table(index)]`, `tenant`, `skip`, `flatten` and `column = "TYPE"`.
+/// A field can have `#[table(index)]`, `tenant`, `skip`, `flatten`, `shared` and `column = "TYPE"`.
 /// `docs/reference/records.md` has all options.
 #[proc_macro_derive(Table, attributes(record, table))]
 pub fn derive_table(input: TokenStream) -> TokenStream {
@@ -143,7 +143,7 @@ pub fn derive_table(input: TokenStream) -> TokenStream {
 
 /// Gives a type a column: `ENUM` for plain variants, that of its value for a newtype, and `JSON` for a
 /// struct.
-#[proc_macro_derive(Column, attributes(record))]
+#[proc_macro_derive(Column)]
 pub fn derive_column(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
     data::expand_column(&input).unwrap_or_else(|error| error.into_compile_error()).into()

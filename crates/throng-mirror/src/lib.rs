@@ -54,7 +54,7 @@ pub mod __private {
         backup_check::SourceGaps,
         console::{ResultSet, StartedMirror},
         declared::{Argument, Declaration, DeclaredQuery},
-        derived::{ColumnOf, ForeignColumn, TableDescription, Values, enum_type},
+        derived::{ColumnOf, ForeignColumn, RowCheck, TableDescription, Values, enum_type},
         query::RowType,
     };
 }

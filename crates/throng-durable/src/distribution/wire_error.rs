@@ -42,6 +42,7 @@ const SUBJECTS: &[&str] = &[
     NOT_FOUND,
     ALREADY_EXISTS,
     MISSING_TARGET,
+    OUT_OF_RANGE,
 ];
 
 /// Release 0.1.2 lacks the variant `Duplicate`, so it travels as `Unstorable` with this subject.
@@ -52,6 +53,7 @@ const ERASED: &str = "a command for an erased aggregate";
 const NOT_FOUND: &str = "a call to a missing record";
 const ALREADY_EXISTS: &str = "a second record with one key";
 const MISSING_TARGET: &str = "a reference to a missing record";
+const OUT_OF_RANGE: &str = "a value that does not fit its column";
 
 /// With the alias, serde does not try to borrow the text.
 type Subject = &'static str;
@@ -115,6 +117,9 @@ enum DurableErrorForm {
     NotFound,
     AlreadyExists,
     MissingTarget {
+        field: Arc<str>,
+    },
+    OutOfRange {
         field: Arc<str>,
     },
     TableRefused {
@@ -247,6 +252,7 @@ fn to_released(error: DurableError) -> DurableError {
         DurableError::MissingTarget { field } => {
             DurableError::Unstorable { what: MISSING_TARGET, cause: field }
         }
+        DurableError::OutOfRange { field } => DurableError::Unstorable { what: OUT_OF_RANGE, cause: field },
         other => other,
     }
 }
@@ -260,6 +266,7 @@ fn from_released(error: DurableError) -> DurableError {
         DurableError::Unstorable { what: MISSING_TARGET, cause } => {
             DurableError::MissingTarget { field: cause }
         }
+        DurableError::Unstorable { what: OUT_OF_RANGE, cause } => DurableError::OutOfRange { field: cause },
         other => other,
     }
 }

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     cleanup::tasks,
-    format::{self, CLEANUP, Cleanup, PROCESSES, Record, name_prefix, process_key},
+    format::{self, CLEANUP, Cleanup, PROCESSES, Record, StoredState, name_prefix, process_key},
     process::Namespace,
     store::{Entry, Scan, Store, StoreError, Transaction},
 };
@@ -50,10 +50,24 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
 
 /// Whether a record or an account exists. It starts no process.
 pub(crate) async fn exists(store: &Store, name: &str, id: &str) -> Result<bool, StoreError> {
+    Ok(read_state(store, name, id).await?.is_some())
+}
+
+/// The state of a record or an account, if that exists. It starts no process.
+pub(crate) async fn read_state(
+    store: &Store,
+    name: &str,
+    id: &str,
+) -> Result<Option<StoredState>, StoreError> {
     let key = key::encode_text(id).map_err(StoreError::invalid)?;
-    let Some(entry) = store.get(&PROCESSES, &process_key(name, &key)).await? else { return Ok(false) };
+    let Some(entry) = store.get(&PROCESSES, &process_key(name, &key)).await? else { return Ok(None) };
     let record: Record = format::decode(&entry.value)?;
-    Ok(record.state.is_some_and(|state| *state.bytes != *NO_RECORD))
+    Ok(record.state.filter(|state| *state.bytes != *NO_RECORD))
+}
+
+/// Whether a kind of records on this node can refer to this kind.
+pub(crate) fn has_referrers(namespace: &Namespace) -> bool {
+    !referrers::of(&namespace.store, &namespace.name).is_empty()
 }
 
 /// Finishes the task of one key, if it has one.

@@ -35,6 +35,36 @@ pub struct ReferenceField {
     pub target: &'static str,
     /// Whether the deletion of a target deletes the holder. Otherwise it clears the field.
     pub deletes: bool,
+    /// Reads the row of a target, from the version and the bytes of its state.
+    pub row_of_target: RowOfState,
+}
+
+/// What the derived table of a record or an item says of one value.
+#[derive(Debug, Default)]
+pub struct Row {
+    /// Where its tenant is, if the table has one.
+    pub tenant: Option<Tenant>,
+    /// A field whose value does not fit its column.
+    pub misfit: Option<&'static str>,
+    /// The fields that may refer to the records of other tenants.
+    pub shared_references: &'static [&'static str],
+}
+
+/// The value of a tenant's column.
+#[derive(Debug)]
+pub enum Tenant {
+    /// The text of a field. It is empty for `None`.
+    Field(String),
+    /// The position among the parts of the record's key, which those of an item's key follow.
+    KeyPart(usize),
+}
+
+/// A written item, as its record checks it.
+#[derive(Debug)]
+pub struct CheckedItem {
+    pub(crate) key: serde_json::Value,
+    pub(crate) references: Vec<Reference>,
+    pub(crate) row: Row,
 }
 
 /// One id in a field.
@@ -55,11 +85,15 @@ pub struct ItemRelations {
     pub fields: &'static [ReferenceField],
     /// Returns the references of a key and its item.
     pub find: FindInItem,
+    /// Returns all that is checked before a key and its item are saved.
+    pub check: CheckItem,
     /// Returns the item without its references to these targets.
     pub clear: ClearInItem,
 }
 
 type FindInItem = fn(&[u8], &[u8]) -> Result<Vec<Reference>, String>;
+type CheckItem = fn(&[u8], &[u8]) -> Result<CheckedItem, String>;
+type RowOfState = fn(u32, &[u8]) -> Result<Row, String>;
 type ClearInItem = fn(&[u8], &BTreeSet<Target>) -> Result<Blob, String>;
 
 /// Tells a record to delete or clear what refers to those of these targets that are missing.
@@ -86,10 +120,8 @@ impl Relations {
         self.collections.iter().any(|collection| collection.refers_to(target))
     }
 
-    /// The collection of this name, if it has references.
     pub(crate) fn collection(&self, name: &str) -> Option<&ItemRelations> {
-        let found = self.collections.iter().find(|collection| collection.name == name);
-        found.filter(|collection| collection.has_references())
+        self.collections.iter().find(|collection| collection.name == name)
     }
 
     /// Whether the state or an item can refer to anything.
@@ -139,7 +171,7 @@ const FNV_PRIME: u32 = 0x0100_0193;
 const fn hash_fields(mut hash: u32, fields: &[ReferenceField]) -> u32 {
     let mut index = 0;
     while index < fields.len() {
-        let ReferenceField { name, target, deletes } = fields[index];
+        let ReferenceField { name, target, deletes, .. } = fields[index];
         hash = hash_bytes(hash, name.as_bytes());
         hash = hash_bytes(hash, &[0, deletes as u8]);
         hash = hash_bytes(hash, target.as_bytes());
@@ -173,7 +205,12 @@ mod tests {
         assert_eq!(Vec::from_iter(targets), [("users".to_owned(), "a".to_owned())]);
         assert_eq!(Vec::from_iter(items), [("likes".to_owned(), vec![7].into())]);
 
-        let fields = &[ReferenceField { name: "author", target: "users", deletes: true }];
-        assert_eq!(Relations { fields, ..Relations::NONE }.index_version(), 0xd419_2caf);
+        const AUTHOR: ReferenceField = ReferenceField {
+            name: "author",
+            target: "users",
+            deletes: true,
+            row_of_target: |_, _| Ok(Row::default()),
+        };
+        assert_eq!(Relations { fields: &[AUTHOR], ..Relations::NONE }.index_version(), 0xd419_2caf);
     }
 }

@@ -91,9 +91,22 @@ pub enum DurableError {
     /// A [record](crate::records) cannot be created, because one has its key already.
     #[error("a record with this key exists already; use another key, or `.unless_exists()`")]
     AlreadyExists,
-    /// The handler has added a reference to a [record](crate::records) that does not exist.
-    #[error("the field `{field}` refers to a record that does not exist; nothing was changed")]
+    /// The handler has added a reference to a [record](crate::records) that does not exist, or that
+    /// belongs to another tenant.
+    #[error(
+        "the field `{field}` refers to a record that does not exist, or that belongs to another tenant; nothing \
+         was changed"
+    )]
     MissingTarget {
+        /// The name of the field.
+        field: Arc<str>,
+    },
+    /// A field of a [record](crate::records) or an item has a value that its table cannot have.
+    #[error(
+        "the value of the field `{field}` does not fit its column; nothing was changed. Round a decimal to the \
+         digits of its column, or give the field a wider `#[table(column = …)]`"
+    )]
+    OutOfRange {
         /// The name of the field.
         field: Arc<str>,
     },

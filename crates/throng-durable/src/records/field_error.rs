@@ -7,7 +7,8 @@ use crate::process::DurableError;
 /// The start of the name of a unique field's index. The names of its fields follow, with `+` between them.
 const UNIQUE_PREFIX: &str = "unique:";
 
-/// Why a record has refused the value of a field: another record has it, or it refers to no record.
+/// Why a record has refused the value of a field: another record has it, it refers to no record, or it
+/// does not fit its column.
 ///
 /// A route answers such an error with 409 or 422, and a form shows it at the field with `show_error`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,6 +34,9 @@ impl FieldError {
                 (index.strip_prefix(UNIQUE_PREFIX)?.rsplit('+').next()?, "This is already taken.")
             }
             DurableError::MissingTarget { field } => (&**field, "This does not exist, or was deleted."),
+            DurableError::OutOfRange { field } => {
+                (&**field, "This is out of range, or has too many decimals.")
+            }
             _ => return None,
         };
         Some(FieldError { field: field.to_owned(), message })

@@ -62,6 +62,7 @@ impl<T> FromStr for Id<T> {
 
 impl<T> Serialize for Id<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        super::nested_ids::note_id();
         serializer.serialize_str(self.as_str())
     }
 }

@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use throng_runtime::{Ctx, Exit, Handled, Handler, Message};
 
-use super::{id::Id, id_source::new_id, record::Record, server::RecordServer, turn};
+use super::{checks::read_targets, id::Id, id_source::new_id, record::Record, server::RecordServer, turn};
 use crate::{
     context::{Access, DurableCtx, handler_effect_id},
     format::{
@@ -132,7 +132,8 @@ fn settle(
 ) -> BoxFuture<'static, Result<Option<BTreeSet<Target>>, DurableError>> {
     Box::pin(async move {
         // After an error of the store, the handler counts for nothing.
-        let missing = turn::missing_targets(&gate, &targets).await.unwrap_or_default();
+        let Some(states) = read_targets(&gate, &targets).await else { return Ok(Some(BTreeSet::new())) };
+        let missing = BTreeSet::from_iter(targets.into_iter().filter(|target| !states.contains_key(target)));
         if missing.is_empty() {
             return Ok(Some(missing));
         }

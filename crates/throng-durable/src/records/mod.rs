@@ -5,6 +5,7 @@
 //!
 //! The guide is `docs/data/model.md`.
 
+mod checks;
 mod create;
 mod existence;
 mod field_error;
@@ -12,9 +13,11 @@ mod handle;
 mod id;
 mod id_source;
 mod messages;
+mod nested_ids;
 mod record;
 mod references;
 mod server;
+mod tenants;
 mod turn;
 mod with_id;
 
@@ -32,10 +35,16 @@ pub use self::{
 /// For the code that the macros generate. Not public API: it may change in any release.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::format::references::{ItemRelations, Reference, ReferenceField, Relations, Target};
+    pub use crate::format::references::{
+        ItemRelations, Reference, ReferenceField, Relations, Row, Target, Tenant,
+    };
     pub use crate::records::{
         messages::{Delete, Get, Insert},
+        nested_ids::warn_of_nested_ids,
         record::{Methods, NoMethods, creation_time, join_name},
-        references::{Clear, FieldOf, HasNoIds, Ids, add_references, clear, clear_in_item, find_in_item},
+        references::{
+            Clear, FieldOf, HasNoIds, Ids, NoTable, add_references, check_item, clear, clear_in_item,
+            find_in_item, reference_field,
+        },
     };
 }

@@ -11,7 +11,7 @@ use super::id::Id;
 use crate::{
     format::{
         Blob,
-        references::{Reference, ReferenceField, Target},
+        references::{CheckedItem, Reference, ReferenceField, Row, Target},
     },
     server::{Storable, decode_pair, encode_checked},
 };
@@ -25,6 +25,11 @@ use crate::{
 pub trait Referable: 'static {
     /// The name of these records in the store.
     const STORED_AS: &'static str;
+
+    #[doc(hidden)]
+    fn row_of_state(_version: u32, _state: &[u8]) -> Result<Row, String> {
+        Ok(Row::default())
+    }
 }
 
 /// A value in a record's collection, which may refer to records. `#[derive(Item)]` implements it.
@@ -41,7 +46,23 @@ pub trait Item {
 
     #[doc(hidden)]
     fn clear_references(&mut self, _missing: &BTreeSet<Target>) {}
+
+    #[doc(hidden)]
+    fn row(&self) -> Row {
+        Row::default()
+    }
 }
+
+/// The row of a type without `#[derive(Table)]`. That derive adds an inherent function of this name, which
+/// the compiler prefers.
+pub trait NoTable {
+    /// It has no tenant, and each value fits.
+    fn __row(&self) -> Row {
+        Row::default()
+    }
+}
+
+impl<T: Item> NoTable for T {}
 
 macro_rules! without_references {
     ($($type:ty),*) => {$(impl Item for $type {})*};
@@ -56,8 +77,8 @@ without_references!((), bool, i8, i16, i32, i64, u8, u16, u32, u64, usize, f32, 
     note = "keep the ids in such a field, or leave them after a deletion with `on_delete = keep`"
 )]
 pub trait Ids {
-    /// The name of the records.
-    const TARGET: &'static str;
+    /// The type of the records.
+    type Target: Referable;
 
     /// Calls a function for each id.
     fn each(&self, visit: &mut dyn FnMut(&str));
@@ -74,7 +95,7 @@ pub trait Clear: Ids {
 }
 
 impl<T: Referable> Ids for Id<T> {
-    const TARGET: &'static str = T::STORED_AS;
+    type Target = T;
 
     fn each(&self, visit: &mut dyn FnMut(&str)) {
         visit(self.as_str());
@@ -84,7 +105,7 @@ impl<T: Referable> Ids for Id<T> {
 macro_rules! many_ids {
     ($($container:ident),*) => {$(
         impl<T: Referable> Ids for $container<Id<T>> {
-            const TARGET: &'static str = T::STORED_AS;
+            type Target = T;
 
             fn each(&self, visit: &mut dyn FnMut(&str)) {
                 for id in self.iter() {
@@ -132,6 +153,11 @@ pub trait HasNoIds {
 
 impl<F> HasNoIds for FieldOf<F> {}
 
+/// Declares a field.
+pub const fn reference_field<F: Ids>(name: &'static str, deletes: bool) -> ReferenceField {
+    ReferenceField { name, target: F::Target::STORED_AS, deletes, row_of_target: F::Target::row_of_state }
+}
+
 /// Adds the references of one field.
 pub fn add_references<F: Ids>(field: ReferenceField, ids: &F, found: &mut Vec<Reference>) {
     ids.each(&mut |id| found.push(Reference { field, target: (field.target.to_owned(), id.to_owned()) }));
@@ -139,7 +165,7 @@ pub fn add_references<F: Ids>(field: ReferenceField, ids: &F, found: &mut Vec<Re
 
 /// Removes the missing targets from one field.
 pub fn clear<F: Clear>(ids: &mut F, missing: &BTreeSet<Target>) {
-    ids.remove_ids(&|id| missing.contains(&(F::TARGET.to_owned(), id.to_owned())));
+    ids.remove_ids(&|id| missing.contains(&(F::Target::STORED_AS.to_owned(), id.to_owned())));
 }
 
 /// Returns the references of an encoded key and its item.
@@ -153,10 +179,30 @@ pub fn find_in_item<K: Storable, V: Storable + Item>(
     of_key: fn(&K, &mut Vec<Reference>),
 ) -> Result<Vec<Reference>, String> {
     let (key, item) = decode_pair::<K, V>(key, item)?;
+    Ok(references_of(&key, &item, of_key))
+}
+
+/// Returns all that is checked before an encoded key and its item are saved.
+///
+/// # Errors
+///
+/// Why they cannot be decoded.
+pub fn check_item<K: Storable, V: Storable + Item>(
+    key: &[u8],
+    item: &[u8],
+    of_key: fn(&K, &mut Vec<Reference>),
+) -> Result<CheckedItem, String> {
+    let (key, item) = decode_pair::<K, V>(key, item)?;
+    let references = references_of(&key, &item, of_key);
+    // A key without JSON has no column either.
+    Ok(CheckedItem { key: serde_json::to_value(key).unwrap_or_default(), references, row: item.row() })
+}
+
+fn references_of<K>(key: &K, item: &impl Item, of_key: fn(&K, &mut Vec<Reference>)) -> Vec<Reference> {
     let mut found = Vec::new();
-    of_key(&key, &mut found);
+    of_key(key, &mut found);
     item.references(&mut found);
-    Ok(found)
+    found
 }
 
 /// Returns an encoded item without its references to missing targets.

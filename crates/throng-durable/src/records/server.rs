@@ -5,17 +5,21 @@ use std::fmt;
 use throng_runtime::{Ctx, GenServer, Halt, Init};
 
 use super::{
+    checks::Contents,
     messages,
     record::{Methods, Record},
 };
 use crate::{
     context::DurableCtx,
     erasure::cascade::NO_RECORD,
-    format::references::{REFERENCES_INDEX, Reference, Relations, Target},
+    format::{
+        StoredState,
+        references::{REFERENCES_INDEX, Reference, Relations, Row, Target},
+    },
     process::DurableError,
     server::{
         AcceptedMessages, AnyCollection, AnyField, AnyIndex, DurableServer, Index, MigrateError, Persist,
-        Stored,
+        Stored, decode_state,
     },
 };
 
@@ -47,6 +51,18 @@ impl<T: Record> RecordServer<T> {
 
     pub(super) fn references(&self) -> Vec<Reference> {
         references_of(&self.state)
+    }
+
+    pub(super) fn contents(&self) -> Contents {
+        Contents { references: self.references(), row: self.state.as_ref().map(T::row).unwrap_or_default() }
+    }
+
+    /// The row of a stored record.
+    #[doc(hidden)]
+    pub fn row_of_state(version: u32, bytes: &[u8]) -> Result<Row, String> {
+        let stored = StoredState { version, bytes: bytes.to_vec().into() };
+        let state = decode_state::<Self>(Some(&stored)).map_err(|error| error.to_string())?;
+        Ok(state.as_ref().map(T::row).unwrap_or_default())
     }
 
     /// The first entry of a target counts, so those that delete come first.

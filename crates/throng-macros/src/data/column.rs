@@ -4,11 +4,7 @@ use proc_macro2::TokenStream;
 use quote::{quote, quote_spanned};
 use syn::{Data, DeriveInput, Error, Fields, Result, Type};
 
-use super::{
-    field::{named, serde_options},
-    item::NESTED_ID,
-    types,
-};
+use super::{field::serde_options, types};
 
 /// The types of other crates that a mirror knows by their names. It depends on none of these crates.
 const FOREIGN: [&str; 9] = [
@@ -45,7 +41,7 @@ pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
                        the field that has this type `#[table(column = \"JSON\")]`";
         return Err(Error::new(name.span(), refusal));
     }
-    refuse_ids(&fields)?;
+    let has_ids = fields.iter().any(|field| types::has_id(&field.ty));
     let is_newtype = |fields: &Fields| matches!(fields, Fields::Unnamed(_)) || has(&["transparent"]);
     let sql_type = match (&input.data, fields.as_slice()) {
         (Data::Enum(_), _) => quote!(::throng::mirror::__private::enum_type::<Self>()),
@@ -55,6 +51,8 @@ pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
     let (parameters, arguments, bounds) = input.generics.split_for_impl();
     Ok(quote! {
         impl #parameters ::throng::mirror::Column for #name #arguments #bounds {
+            const HAS_IDS: bool = #has_ids;
+
             fn sql_type() -> ::std::string::String {
                 #sql_type
             }
@@ -73,7 +71,7 @@ pub(super) fn sql_type(of: &Type) -> Result<TokenStream> {
         let check = check_in_json(element)?;
         return Ok(quote!({ #check ::std::string::String::from("JSON") }));
     }
-    if types::name(of).is_some_and(|name| FOREIGN.contains(&&*name)) {
+    if is_foreign(of) {
         return Ok(quote_spanned! {types::span(of)=> {
             #[allow(unused_imports)]
             use ::throng::mirror::__private::ForeignColumn as _;
@@ -83,16 +81,18 @@ pub(super) fn sql_type(of: &Type) -> Result<TokenStream> {
     Ok(quote_spanned!(types::span(of)=> <#of as ::throng::mirror::Column>::sql_type()))
 }
 
-fn refuse_ids(fields: &[&syn::Field]) -> Result<()> {
-    let is_kept = |field: &syn::Field| {
-        let mut options =
-            named(&field.attrs, "record").filter_map(|attribute| attribute.meta.require_list().ok());
-        options.any(|list| list.tokens.to_string() == "on_delete = keep")
-    };
-    match fields.iter().find(|field| types::has_id(&field.ty) && !is_kept(field)) {
-        Some(field) => Err(Error::new_spanned(&field.ty, NESTED_ID)),
-        None => Ok(()),
+/// An expression that says whether the type of a field with a column has an id within it.
+pub(super) fn has_nested_ids(of: &Type) -> TokenStream {
+    let of = types::unwrapped(of);
+    match types::element(of) {
+        Some(element) => has_nested_ids(element),
+        None if is_foreign(of) => quote!(false),
+        None => quote_spanned!(types::span(of)=> <#of as ::throng::mirror::Column>::HAS_IDS),
     }
+}
+
+fn is_foreign(of: &Type) -> bool {
+    types::name(of).is_some_and(|name| FOREIGN.contains(&&*name))
 }
 
 fn json_of(fields: &[&syn::Field]) -> Result<TokenStream> {

@@ -14,6 +14,8 @@ pub(super) struct Field<'a> {
     /// Whether serde stores it.
     pub(super) is_stored: bool,
     pub(super) is_flattened: bool,
+    /// Whether serde writes it by a function, so that its type may lack `Serialize`.
+    pub(super) has_own_serializer: bool,
     pub(super) is_unique: bool,
     pub(super) is_creation_time: bool,
     pub(super) on_delete: Option<OnDelete>,
@@ -56,6 +58,7 @@ impl<'a> Field<'a> {
             attributes: &field.attrs,
             is_stored: !has("skip") && !has("skip_serializing"),
             is_flattened: has("flatten"),
+            has_own_serializer: has("with") || has("serialize_with"),
             is_unique: false,
             is_creation_time: false,
             on_delete: None,

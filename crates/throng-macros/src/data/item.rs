@@ -9,8 +9,6 @@ use super::{
     types,
 };
 
-pub(super) const NESTED_ID: &str = "a deletion does not follow an id within a field's value: move it into a field \
-    of the record or the item, or accept that with `#[record(on_delete = keep)]`";
 const UNDECIDED: &str = "say what the deletion of its target does: add `#[record(on_delete = delete)]` to delete \
                          this value too, `clear` to remove the id, or `keep` to leave it";
 const UNFOLLOWED: &str = "a deletion follows only the ids in the named fields of a struct: move this id into \
@@ -40,6 +38,12 @@ pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
                         #(#checks)*
                         &[]
                     };
+
+                    fn row(&self) -> ::throng::records::__private::Row {
+                        #[cfg(debug_assertions)]
+                        ::throng::records::__private::warn_of_nested_ids::<Self>("0", self);
+                        ::core::default::Default::default()
+                    }
                 }
             })
         }
@@ -53,8 +57,11 @@ pub(super) fn write(name: &Ident, fields: &[Field<'_>]) -> Result<TokenStream> {
         return Err(Error::new(field.ident.span(), UNDECIDED));
     }
     let plain = fields.iter().filter(|field| field.is_stored && field.on_delete.is_none());
-    let checks = plain.map(|field| assert_no_ids(field.of, UNDECIDED));
+    let checks = plain.clone().map(|field| assert_no_ids(field.of, UNDECIDED));
     let private = quote!(::throng::records::__private);
+    let warnings = plain.filter(|field| !field.has_own_serializer).map(|Field { ident, .. }| {
+        quote!(#private::warn_of_nested_ids::<Self>(::core::stringify!(#ident), &self.#ident);)
+    });
     let references = Vec::from_iter(fields.iter().filter(|field| field.is_reference()));
     let declared = references
         .iter()
@@ -81,6 +88,16 @@ pub(super) fn write(name: &Ident, fields: &[Field<'_>]) -> Result<TokenStream> {
             fn clear_references(&mut self, __missing: &::std::collections::BTreeSet<#private::Target>) {
                 #(#cleared)*
             }
+
+            fn row(&self) -> #private::Row {
+                #[allow(unused_imports)]
+                use #private::NoTable as _;
+                #[cfg(debug_assertions)]
+                {
+                    #(#warnings)*
+                }
+                self.__row()
+            }
         }
     })
 }
@@ -96,11 +113,5 @@ fn assert_no_ids(of: &Type, refusal: &str) -> TokenStream {
 
 /// A `ReferenceField`.
 pub(super) fn declaration(name: &str, of: &Type, deletes: bool) -> TokenStream {
-    quote_spanned! {types::span(of)=>
-        ::throng::records::__private::ReferenceField {
-            name: #name,
-            target: <#of as ::throng::records::__private::Ids>::TARGET,
-            deletes: #deletes,
-        }
-    }
+    quote_spanned!(types::span(of)=> ::throng::records::__private::reference_field::<#of>(#name, #deletes))
 }

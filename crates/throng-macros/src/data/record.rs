@@ -44,9 +44,20 @@ pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
     let creation_times = fields.iter().filter(|field| field.is_creation_time).map(|Field { ident, of, .. }| {
         quote_spanned!(types::span(of)=> self.#ident = ::throng::records::__private::creation_time::<#of>(__now);)
     });
-    let referable = has_id.then(
-        || quote!(impl ::throng::records::Referable for #record { const STORED_AS: &'static str = #name; }),
-    );
+    let referable = has_id.then(|| {
+        quote! {
+            impl ::throng::records::Referable for #record {
+                const STORED_AS: &'static str = #name;
+
+                fn row_of_state(
+                    __version: u32,
+                    __state: &[u8],
+                ) -> ::core::result::Result<::throng::records::__private::Row, ::std::string::String> {
+                    ::throng::records::RecordServer::<Self>::row_of_state(__version, __state)
+                }
+            }
+        }
+    });
     let key = options.key.as_ref().map_or(quote!(::throng::records::Id<Self>), |key| quote!(#key));
     let env = options.env.as_ref().map_or(quote!(()), |env| quote!(#env));
     let items = &options.items;
@@ -189,14 +200,14 @@ impl Collection {
             found.push(quote!(#private::add_references(#declaration, &(*__key) #member, __found);));
             declared.push(declaration);
         }
+        let of_key = quote!(|__key, __found| { #(#found)* });
         Ok(quote_spanned! {types::span(item)=>
             #private::ItemRelations {
                 name: #name,
                 key: &[#(#declared),*],
                 fields: <#item as ::throng::records::Item>::REFERENCES,
-                find: |__key, __item| #private::find_in_item::<#key, #item>(__key, __item, |__key, __found| {
-                    #(#found)*
-                }),
+                find: |__key, __item| #private::find_in_item::<#key, #item>(__key, __item, #of_key),
+                check: |__key, __item| #private::check_item::<#key, #item>(__key, __item, #of_key),
                 clear: #private::clear_in_item::<#item>,
             }
         })

@@ -5,12 +5,14 @@ use quote::{quote, quote_spanned};
 use syn::{DeriveInput, Error, Ident, LitStr, Result, ext::IdentExt};
 
 use super::{
-    column::{is_secret_name, sql_type},
-    field::{Field, OnDelete, named},
-    item::NESTED_ID,
+    column::{has_nested_ids, is_secret_name, sql_type},
+    field::{Field, named},
     record_options::names,
     types,
 };
+
+const NESTED_ID: &str = "a deletion does not follow an id within a field's value: move it into a field of the \
+                         record or the item, or accept that with `#[record(on_delete = keep)]` on this field";
 
 /// The options of `#[table(…)]` on a field.
 #[derive(Default)]
@@ -19,29 +21,32 @@ struct ColumnOptions {
     is_indexed: bool,
     is_tenant: bool,
     is_flattened: bool,
+    is_shared: bool,
     sql_type: Option<LitStr>,
 }
 
 pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
     let name = &input.ident;
     let fields = Field::all(input, "Table")?;
+    let private = quote!(::throng::records::__private);
     let mut statements = Vec::new();
     let mut values = Vec::new();
+    let mut id_checks = Vec::new();
     for field in &fields {
         let options = ColumnOptions::parse(field)?;
         if field.is_reference() {
             let Field { name, of, .. } = field;
-            statements
-                .push(quote!(__table.reference(#name, <#of as ::throng::records::__private::Ids>::TARGET);));
+            statements.push(
+                quote!(__table.reference(#name, #private::reference_field::<#of>(#name, false).target);),
+            );
+            statements.extend(options.is_shared.then(|| quote!(__table.shared_reference(#name);)));
         }
         if options.is_skipped || !field.is_stored || types::has_secret(field.of) {
             continue;
         }
         let Field { ident, of, .. } = field;
         if options.is_flattened || field.is_flattened {
-            let has_ids = quote!(<#of as ::throng::mirror::Table>::HAS_IDS);
-            statements
-                .push(quote_spanned!(types::span(of)=> const { ::core::assert!(!#has_ids, #NESTED_ID) };));
+            id_checks.extend(refuse_nested_ids(field, &quote!(<#of as ::throng::mirror::Table>::HAS_IDS)));
             statements
                 .push(quote_spanned!(types::span(of)=> <#of as ::throng::mirror::Table>::describe(__table);));
             values.push(
@@ -49,15 +54,20 @@ pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
             );
         } else {
             statements.push(describe_column(field, &options)?);
+            if options.sql_type.is_none() {
+                id_checks.extend(refuse_nested_ids(field, &has_nested_ids(of)));
+            }
             values.push(quote!(__values.add(&self.#ident);));
         }
     }
     statements.extend(table_options(input, &fields)?);
-    let is_kept = |field: &Field<'_>| !field.is_stored || field.on_delete == Some(OnDelete::Keep);
-    let has_ids = fields.iter().any(|field| types::has_id(field.of) && !is_kept(field));
+    let has_ids = fields.iter().any(|field| field.is_stored && types::has_id(field.of));
     Ok(quote! {
         impl ::throng::mirror::Table for #name {
-            const HAS_IDS: bool = #has_ids;
+            const HAS_IDS: bool = {
+                #(#id_checks)*
+                #has_ids
+            };
 
             fn describe(__table: &mut ::throng::mirror::__private::TableDescription) {
                 #(#statements)*
@@ -67,7 +77,23 @@ pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
                 #(#values)*
             }
         }
+
+        const _: bool = <#name as ::throng::mirror::Table>::HAS_IDS;
+
+        impl #name {
+            #[doc(hidden)]
+            pub fn __row(&self) -> #private::Row {
+                static CHECK: ::std::sync::LazyLock<::throng::mirror::__private::RowCheck> =
+                    ::std::sync::LazyLock::new(::throng::mirror::__private::RowCheck::of::<#name>);
+                CHECK.row(self)
+            }
+        }
     })
+}
+
+fn refuse_nested_ids(field: &Field<'_>, has_ids: &TokenStream) -> Option<TokenStream> {
+    let check = quote_spanned!(types::span(field.of)=> ::core::assert!(!#has_ids, #NESTED_ID););
+    field.on_delete.is_none().then_some(check)
 }
 
 fn describe_column(field: &Field<'_>, options: &ColumnOptions) -> Result<TokenStream> {
@@ -144,14 +170,18 @@ impl ColumnOptions {
                     "index" => options.is_indexed = true,
                     "tenant" => options.is_tenant = true,
                     "flatten" => options.is_flattened = true,
+                    "shared" if field.is_reference() => options.is_shared = true,
+                    "shared" => {
+                        return Err(meta.error("only a reference, or the whole struct, can be `shared`"));
+                    }
                     "column" => options.sql_type = Some(meta.value()?.parse()?),
                     "unique" => {
                         return Err(meta.error("a record keeps a value unique: write `#[record(unique)]`"));
                     }
                     _ => {
-                        return Err(
-                            meta.error("expected `index`, `tenant`, `skip`, `flatten` or `column = \"…\"`")
-                        );
+                        return Err(meta.error(
+                            "expected `index`, `tenant`, `skip`, `flatten`, `shared` or `column = \"…\"`",
+                        ));
                     }
                 }
                 Ok(())

@@ -27,6 +27,10 @@ use crate::datum::Class;
     note = "otherwise give the field `#[table(column = \"TYPE\")]`, such as TEXT or JSON, or `#[table(skip)]`"
 )]
 pub trait Column {
+    /// Whether a field of this type has an id.
+    #[doc(hidden)]
+    const HAS_IDS: bool = false;
+
     /// The type in `CREATE TABLE`, such as `TEXT` or `DECIMAL(12, 2)`.
     fn sql_type() -> String;
 }
@@ -50,10 +54,19 @@ columns!("TIMESTAMP": SystemTime, jiff::Timestamp, jiff::ZonedDateTime, jiff::ci
 columns!("DATE": jiff::civil::Date);
 columns!("JSON": serde_json::Value);
 
+#[diagnostic::do_not_recommend]
+impl<T> Column for Id<T> {
+    fn sql_type() -> String {
+        "TEXT".to_owned()
+    }
+}
+
 macro_rules! generic_columns {
     ($([$($parameters:tt)*] $type:ty => $sql:expr;)*) => {$(
         #[diagnostic::do_not_recommend]
-        impl<$($parameters)*> Column for $type {
+        impl<$($parameters)* T: Column> Column for $type {
+            const HAS_IDS: bool = T::HAS_IDS;
+
             fn sql_type() -> String {
                 $sql.into()
             }
@@ -62,15 +75,14 @@ macro_rules! generic_columns {
 }
 
 generic_columns! {
-    [T] Id<T> => "TEXT";
-    [T: Column] Option<T> => T::sql_type();
-    [T: Column] Box<T> => T::sql_type();
-    [T: Column] Vec<T> => "JSON";
-    [T: Column] VecDeque<T> => "JSON";
-    [T: Column] BTreeSet<T> => "JSON";
-    [T: Column] HashSet<T> => "JSON";
-    [K, V: Column] BTreeMap<K, V> => "JSON";
-    [K, V: Column] HashMap<K, V> => "JSON";
+    [] Option<T> => T::sql_type();
+    [] Box<T> => T::sql_type();
+    [] Vec<T> => "JSON";
+    [] VecDeque<T> => "JSON";
+    [] BTreeSet<T> => "JSON";
+    [] HashSet<T> => "JSON";
+    [K,] BTreeMap<K, T> => "JSON";
+    [K,] HashMap<K, T> => "JSON";
 }
 
 /// The key of a record or an item: a [`Column`], or a tuple of up to four.

@@ -15,7 +15,7 @@ use crate::datum::Datum;
     note = "add `#[derive(Table)]` to it, from `throng::mirror`"
 )]
 pub trait Table {
-    /// Whether it has ids that a deletion has to follow.
+    /// Whether a field has an id.
     #[doc(hidden)]
     const HAS_IDS: bool = false;
 
@@ -39,6 +39,8 @@ pub struct TableDescription {
     pub(super) lists: Vec<(&'static str, String)>,
     /// The fields that refer to records, each with the name of those.
     pub(super) references: Vec<(&'static str, &'static str)>,
+    /// Those that may refer to the records of other tenants.
+    pub(super) shared_references: Vec<&'static str>,
     pub(super) is_shared: bool,
 }
 
@@ -47,6 +49,12 @@ pub struct TableDescription {
 pub struct Values(pub(super) Vec<Result<Datum, String>>);
 
 impl TableDescription {
+    pub(super) fn of<T: Table>() -> TableDescription {
+        let mut description = TableDescription::default();
+        T::describe(&mut description);
+        description
+    }
+
     /// Sets the name of the table.
     pub fn name(&mut self, name: &'static str) {
         self.name = Some(name);
@@ -70,6 +78,11 @@ impl TableDescription {
     /// Notes a field that refers to records.
     pub fn reference(&mut self, name: &'static str, target: &'static str) {
         self.references.push((name, target));
+    }
+
+    /// Lets a field refer to the records of other tenants.
+    pub fn shared_reference(&mut self, name: &'static str) {
+        self.shared_references.push(name);
     }
 
     /// Lets all tenants see its rows, although they belong to records of tenants.

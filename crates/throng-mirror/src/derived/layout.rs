@@ -39,13 +39,13 @@ struct LaidColumn {
 
 impl Layout {
     pub(crate) fn of<T: Table>(owner: &Owner) -> Result<Layout, String> {
-        let description = describe::<T>();
+        let description = TableDescription::of::<T>();
         let name = description.name.unwrap_or(&owner.name).to_owned();
         Layout::new(name.clone(), owner, &description).map_err(|cause| format!("table `{name}`: {cause}"))
     }
 
     pub(crate) fn has_tenant<T: Table>() -> bool {
-        !describe::<T>().tenants.is_empty()
+        !TableDescription::of::<T>().tenants.is_empty()
     }
 
     /// What refers to a tenant's record belongs to that tenant, and would be shown to all.
@@ -210,12 +210,6 @@ impl Layout {
         let columns = Vec::from_iter(columns.into_iter().map(quote)).join(", ");
         format!("CREATE INDEX {} ON {} ({columns});\n", quote(&format!("{table} by {label}")), quote(table))
     }
-}
-
-fn describe<T: Table>() -> TableDescription {
-    let mut description = TableDescription::default();
-    T::describe(&mut description);
-    description
 }
 
 fn key_columns(owner: &Owner, description: &TableDescription) -> Result<Vec<(String, String)>, String> {

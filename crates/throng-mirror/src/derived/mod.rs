@@ -3,6 +3,7 @@
 mod column;
 mod description;
 mod layout;
+mod row_check;
 #[cfg(test)]
 mod tests;
 
@@ -10,4 +11,5 @@ pub(crate) use self::layout::{Layout, Owner};
 pub use self::{
     column::{Column, ColumnOf, ForeignColumn, KeyColumns, enum_type},
     description::{Table, TableDescription, Values},
+    row_check::RowCheck,
 };

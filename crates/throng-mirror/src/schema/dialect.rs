@@ -132,6 +132,13 @@ impl Translation {
     }
 }
 
+/// The kind of a type as a user writes it, such as `DECIMAL(12, 2)`.
+pub(crate) fn kind_of_written(sql_type: &str) -> Option<ColumnKind> {
+    let start = "CREATE TABLE t (c ";
+    let translation = Translation::of(&format!("{start}{sql_type} )")).ok()?;
+    kind_of(translation.sql.strip_prefix(start)?.split_whitespace().next()?, &translation.extensions)
+}
+
 /// The kind of a translated type. Under other names, such as STRING, SQLite would turn the text "007" into
 /// the number 7.
 pub(super) fn kind_of(declared: &str, extensions: &Extensions) -> Option<ColumnKind> {

@@ -8,7 +8,10 @@ use std::error::Error;
 use rusqlite::Connection;
 
 use self::dialect::{Translation, kind_of};
-pub(crate) use self::table::{Column, Table};
+pub(crate) use self::{
+    dialect::kind_of_written,
+    table::{Column, Table},
+};
 use crate::{
     cell::Cell,
     column::{ColumnKind, Misfit, plain},

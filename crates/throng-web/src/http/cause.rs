@@ -108,7 +108,9 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
             DurableError::Duplicate { .. } => {
                 HttpError::conflict(of_field.unwrap_or("a value of the request is already taken".to_owned()))
             }
-            DurableError::MissingTarget { .. } => HttpError::invalid(of_field.unwrap_or_default()),
+            DurableError::MissingTarget { .. } | DurableError::OutOfRange { .. } => {
+                HttpError::invalid(of_field.unwrap_or_default())
+            }
             DurableError::NotFound => HttpError::not_found("there is no such record"),
             DurableError::AlreadyExists => HttpError::conflict("the record exists already"),
             DurableError::Erased => HttpError::new(StatusCode::GONE, "the data was erased"),

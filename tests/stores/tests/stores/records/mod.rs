@@ -1,6 +1,7 @@
-//! Records, their ids, their references and their tables (U117 to U121).
+//! Records, their ids, their references and their tables (U117 to U122).
 
 mod blog;
+mod checks;
 mod conversions;
 mod existence;
 mod references;
