@@ -126,12 +126,14 @@ export function world({ clock = new FakeClock(), ...options } = {}) {
     }
   }
   const timers = { set: clock.set, clear: clock.clear };
-  const socket = new Socket("ws://127.0.0.1/socket", { WebSocket: FakeWebSocket, timers, random: () => 1, ...options });
+  const socketOptions = { WebSocket: FakeWebSocket, timers, random: () => 1, ...options };
+  const socket = new Socket("ws://127.0.0.1/socket", socketOptions);
   const statuses = [];
   socket.onStatus((status) => statuses.push(status));
   return {
     clock,
     socket,
+    socketOptions,
     connections,
     statuses,
     /** The newest connection. */

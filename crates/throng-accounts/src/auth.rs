@@ -34,8 +34,21 @@ use crate::{
 };
 
 const COOKIE_SALT: &str = "session cookie";
+pub(crate) const HTTPS_COOKIE: &str = "__Host-session";
+const BEARER_SALT: &str = "session bearer";
+/// The beginning of the bearer token of a session.
+const BEARER_PREFIX: &str = "throng-session.";
 const SOCKET_SALT: &str = "session socket";
 const SOCKET_TOKEN_LIFETIME: Duration = Duration::from_secs(60);
+
+/// The site whose pages will send a cookie.
+#[derive(Clone, Copy)]
+pub(crate) enum CookieSite {
+    Same,
+    /// The browser keeps the cookie apart for the site that has got it, so no third site can send it.
+    #[cfg(feature = "api")]
+    Other,
+}
 
 /// The routes of accounts, and the check of sessions and API tokens. Cloning gives another handle.
 ///
@@ -159,10 +172,13 @@ impl Auth {
         }))
     }
 
-    /// An API token decides alone, so that a revoked token is not covered by a cookie.
+    /// A bearer token decides alone, so that a revoked token is not covered by a cookie.
     pub(crate) fn credential(&self, headers: &HeaderMap) -> Option<Credential> {
-        if let Some(token) = bearer_token(headers).filter(|token| token.starts_with(api_token::PREFIX)) {
-            return Credential::parse(token);
+        if let Some(token) = own_bearer_token(headers) {
+            return match token.strip_prefix(BEARER_PREFIX) {
+                Some(session) => self.decrypt(BEARER_SALT, session, SESSION_LIFETIME),
+                None => Credential::parse(token),
+            };
         }
         let cookie = Cookies::new(headers).get(self.cookie_name())?;
         self.decrypt(COOKIE_SALT, cookie, SESSION_LIFETIME)
@@ -191,26 +207,37 @@ impl Auth {
         Ok(self.tokens.encrypt(SOCKET_SALT, user.credential.text())?)
     }
 
+    #[cfg(feature = "api")]
+    pub(crate) fn session_bearer_token(&self, session: &Token) -> Result<String, HttpError> {
+        Ok(format!("{BEARER_PREFIX}{}", self.tokens.encrypt(BEARER_SALT, session.text())?))
+    }
+
     /// A value for `Set-Cookie`.
-    pub(crate) fn session_cookie(&self, session: &Token) -> Result<String, HttpError> {
+    pub(crate) fn session_cookie(&self, session: &Token, site: CookieSite) -> Result<String, HttpError> {
         let value = self.tokens.encrypt(COOKIE_SALT, session.text())?;
-        Ok(self.cookie(&value, SESSION_LIFETIME))
+        Ok(self.cookie(&value, SESSION_LIFETIME, site))
     }
 
-    pub(crate) fn expired_cookie(&self) -> String {
-        self.cookie("", Duration::ZERO)
+    pub(crate) fn expired_cookie(&self, site: CookieSite) -> String {
+        self.cookie("", Duration::ZERO, site)
     }
 
-    fn cookie(&self, value: &str, lifetime: Duration) -> String {
+    fn cookie(&self, value: &str, lifetime: Duration, site: CookieSite) -> String {
         let name = self.cookie_name();
         let seconds = lifetime.as_secs();
-        let secure = if self.is_https() { "; Secure" } else { "" };
-        format!("{name}={value}; Max-Age={seconds}; Path=/; HttpOnly; SameSite=Lax{secure}")
+        let scope = match site {
+            CookieSite::Same if self.is_https() => "SameSite=Lax; Secure",
+            CookieSite::Same => "SameSite=Lax",
+            // Browsers also accept `Secure` from `localhost`.
+            #[cfg(feature = "api")]
+            CookieSite::Other => "SameSite=None; Secure; Partitioned",
+        };
+        format!("{name}={value}; Max-Age={seconds}; Path=/; HttpOnly; {scope}")
     }
 
     /// With the prefix, browsers let no subdomain set the cookie.
     fn cookie_name(&self) -> &'static str {
-        if self.is_https() { "__Host-session" } else { "session" }
+        if self.is_https() { HTTPS_COOKIE } else { "session" }
     }
 
     fn is_https(&self) -> bool {
@@ -229,13 +256,17 @@ impl fmt::Debug for Auth {
     }
 }
 
-/// The routes of accounts are for this site's own pages, whatever the endpoint allows.
-async fn refuse_forged(mut request: Request, next: Next) -> Response {
+/// The routes of accounts are for this site's own pages and its trusted origins, whatever paths the endpoint
+/// opens to all sites.
+pub(crate) async fn refuse_forged(mut request: Request, next: Next) -> Response {
     request.extensions_mut().remove::<CrossOriginAllowed>();
     refuse_cross_origin(request, next).await
 }
 
-fn bearer_token(headers: &HeaderMap) -> Option<&str> {
+/// Other bearer tokens are the application's own.
+pub(crate) fn own_bearer_token(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
+    let token = token.trim();
+    let is_own = token.starts_with(api_token::PREFIX) || token.starts_with(BEARER_PREFIX);
+    (scheme.eq_ignore_ascii_case("bearer") && is_own).then_some(token)
 }

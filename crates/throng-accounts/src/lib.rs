@@ -72,3 +72,10 @@ pub use self::{
     profile::{Profile, Unique},
     user::{Account, User},
 };
+
+/// For `throng-app`. Not a part of the API.
+#[cfg(feature = "api")]
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::routes::session::methods as session_methods;
+}

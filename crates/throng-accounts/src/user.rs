@@ -15,6 +15,7 @@ use throng_web::{
 
 use crate::{
     Auth, account, api_token,
+    auth::own_bearer_token,
     redirect::{HOME, with_next},
     token::Token,
 };
@@ -79,11 +80,10 @@ impl User {
         let Some(auth) = parts.extensions.get::<Auth>() else {
             return Err(HttpError::boxed("a route outside of `Auth::wrap` takes a `User`"));
         };
-        // A browser adds the cookie to the request of another site, and no API token.
+        // A browser adds the cookie to the request of another site, and no bearer token.
         let is_forged = parts.extensions.get::<CrossOriginAllowed>().is_some();
         let credential = auth.credential(&parts.headers);
-        let credential =
-            credential.filter(|credential| !is_forged || matches!(credential, Credential::Api(_)));
+        let credential = credential.filter(|_| !is_forged || own_bearer_token(&parts.headers).is_some());
         let user = auth.user(credential).await?;
         if let Some(user) = &user {
             // It binds a live view to its user.

@@ -24,6 +24,7 @@ impl<S: Part> App<S> {
             Ok(Auth::new(&accounts, parts.get()?, parts.url(), pages).options(parts.get()?))
         }));
         assert!(is_first, "an `App` has one kind of accounts: call `.accounts` once");
+        self.plan.has_accounts = true;
         self.plan.needs_pages = true;
         self.plan.worker.push(Box::new(|worker, parts| {
             Ok(parts.get::<Accounts<P>>()?.add_jobs(worker, parts.get()?, mails))

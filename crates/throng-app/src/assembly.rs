@@ -26,6 +26,7 @@ use crate::{
 
 type Steps<T> = Vec<Box<dyn FnOnce(T, &mut Parts) -> Result<T, AppError>>>;
 type Prepare = Box<dyn FnOnce(&mut Parts, Vec<String>) -> Result<Work, AppError>>;
+type OpenApi = Arc<dyn Fn() -> String + Send + Sync>;
 pub(crate) type Work = Pin<Box<dyn Future<Output = Result<(), AppError>>>>;
 
 /// What an [`App`] has recorded.
@@ -51,6 +52,11 @@ pub(crate) struct Plan {
     pub(crate) router: Steps<Router>,
     /// The type of the live view at each path.
     pub(crate) views: BTreeMap<String, &'static str>,
+    #[cfg(feature = "api")]
+    pub(crate) api: throng_api::__private::Catalog,
+    #[cfg(feature = "accounts")]
+    #[cfg_attr(not(feature = "api"), allow(dead_code, reason = "only an API adds a login for them"))]
+    pub(crate) has_accounts: bool,
     pub(crate) endpoint: Steps<EndpointBuilder>,
     pub(crate) dashboard: Vec<DashboardChange>,
     #[cfg(feature = "sql")]
@@ -86,6 +92,8 @@ pub struct Assembly {
     pub endpoint: Endpoint,
     /// The types that are stored or sent.
     pub schema: Schema,
+    /// Makes the OpenAPI document, if the application has an API.
+    pub openapi: Option<OpenApi>,
     values: Arc<Values>,
 }
 
@@ -110,6 +118,10 @@ impl Plan {
             live: Vec::new(),
             router: Vec::new(),
             views: BTreeMap::new(),
+            #[cfg(feature = "api")]
+            api: throng_api::__private::Catalog::default(),
+            #[cfg(feature = "accounts")]
+            has_accounts: false,
             endpoint: Vec::new(),
             dashboard: Vec::new(),
             #[cfg(feature = "sql")]
@@ -133,6 +145,15 @@ impl Plan {
             );
         }
         Ok(settings)
+    }
+
+    pub(crate) fn openapi(&self) -> Option<OpenApi> {
+        #[cfg(feature = "api")]
+        if !self.api.is_empty() {
+            let (catalog, name) = (self.api.clone(), self.name);
+            return Some(Arc::new(move || catalog.document(name)));
+        }
+        None
     }
 
     /// Selects the mode `test`, and hides the variables of this process.
@@ -209,7 +230,7 @@ impl Plan {
             schema = store.schema();
         }
         let schema = self.types.iter().fold(schema, |schema, add| add(schema));
-        Ok((Assembly { tree: parts.tree, endpoint, schema, values }, work))
+        Ok((Assembly { tree: parts.tree, endpoint, schema, openapi: self.openapi(), values }, work))
     }
 
     /// Returns `None` if the application has no jobs.
@@ -248,6 +269,8 @@ impl Plan {
             return Err("nothing would serve its routes: remove `.without_listener()` from the `App`".into());
         }
         let own_routes = routes::paths_with_get(&routes);
+        #[cfg(feature = "api")]
+        let watches = (!self.api.is_empty()).then(|| throng_api::__private::sockets(&node, &routes));
         let endpoint = match self.client.take() {
             Some(client) => {
                 let mut live = Live::builder(&node, &pubsub, parts.get::<Arc<Tokens>>()?, client);
@@ -265,10 +288,15 @@ impl Plan {
         let mut endpoint = endpoint
             .log_requests()
             .trusted_proxies(web.trusted_proxies.iter().map(String::as_str))
+            .origins(web.origins.iter().map(String::as_str))
             .limits(web.limits.clone())
             .drain(web.drain.clone());
         if let Some(url) = &web.url {
             endpoint = endpoint.url(url);
+        }
+        #[cfg(feature = "api")]
+        if let Some(watches) = watches {
+            endpoint = endpoint.socket(throng_api::__private::mount(), watches);
         }
         let endpoint = apply(&mut self.endpoint, endpoint, parts)?;
         if let Some(path) = own_paths(&endpoint).iter().find(|path| own_routes.contains(path)) {

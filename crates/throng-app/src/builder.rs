@@ -58,7 +58,7 @@ use crate::{
 #[must_use = "an application does nothing until it is run"]
 pub struct App<S = ()> {
     pub(crate) plan: Plan,
-    routes: Router<S>,
+    pub(crate) routes: Router<S>,
 }
 
 impl<S: Part> App<S> {
@@ -303,7 +303,10 @@ impl<S: Part> App<S> {
 
     /// Drops the type of the state, so that the rest of this crate is compiled only once.
     pub(crate) fn into_plan(self) -> Plan {
-        let App { mut plan, routes } = self;
+        let app = self;
+        #[cfg(all(feature = "accounts", feature = "api"))]
+        let app = app.with_api_login();
+        let App { mut plan, routes } = app;
         plan.router.insert(0, Box::new(|_, parts| Ok(routes.with_state(parts.get::<S>()?))));
         plan
     }

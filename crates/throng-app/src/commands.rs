@@ -67,6 +67,7 @@ async fn dispatch(
             plan.arguments.clone_from(&arguments);
             serve::run(plan, None).await?;
         }
+        ["openapi"] if let Some(document) = plan.openapi() => print!("{}", document()),
         ["routes"] => print!("{}", list_routes(plan)?),
         ["version" | "--version" | "-V"] => println!("{}", version(&plan)),
         #[cfg(feature = "sql")]
@@ -140,6 +141,9 @@ fn built_in(plan: &Plan) -> Vec<(&'static str, &'static str)> {
     #[cfg(feature = "sql")]
     if plan.migrations.is_some() {
         commands.push(("migrate", "Brings the tables of the database up to date"));
+    }
+    if plan.openapi().is_some() {
+        commands.push(("openapi", "Prints the OpenAPI document of its API"));
     }
     if plan.shape.has_listener {
         commands.push(("routes", "Lists the paths that it serves"));

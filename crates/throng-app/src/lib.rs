@@ -12,6 +12,8 @@
 
 #[cfg(feature = "accounts")]
 mod accounts;
+#[cfg(feature = "api")]
+mod api;
 mod assembly;
 mod backups;
 mod builder;

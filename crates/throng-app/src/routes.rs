@@ -34,6 +34,11 @@ pub(crate) fn paths_with_get(router: &Router) -> Vec<String> {
     routes.into_keys().collect()
 }
 
+#[cfg(all(feature = "accounts", feature = "api"))]
+pub(crate) fn has_path<S>(router: &Router<S>, path: &str) -> bool {
+    methods_by_path(&format!("{router:?}")).is_some_and(|routes| routes.contains_key(path))
+}
+
 fn methods_by_path(router: &str) -> Option<BTreeMap<String, String>> {
     let (routes, rest) = router.split_once(", node: Node { paths: {")?;
     let (paths, _) = rest.split_once("} } }, fallback_router: ")?;

@@ -108,6 +108,8 @@ pub(crate) struct WebSettings {
     port: u16,
     pub(crate) url: Option<String>,
     pub(crate) trusted_proxies: Vec<String>,
+    #[serde(default)]
+    pub(crate) origins: Vec<String>,
     pub(crate) secret_key: Option<Secret>,
     pub(crate) metrics_address: Option<SocketAddr>,
     pub(crate) dashboard: DashboardSettings,
@@ -182,6 +184,9 @@ pub(crate) fn sources(name: &str, shape: Shape) -> Sources {
         .check("web.url", move |url: String| endpoint().url(&url).build())
         .check("web.trusted_proxies", move |networks: Vec<String>| {
             endpoint().trusted_proxies(networks.iter().map(String::as_str)).build()
+        })
+        .check("web.origins", move |origins: Vec<String>| {
+            endpoint().origins(origins.iter().map(String::as_str)).build()
         })
         .check("web.dashboard.password", |password: String| {
             Dashboard::builder(&Node::new("check")).password(password).build()

@@ -118,6 +118,30 @@ impl<S: Part> TestApp<S> {
         }
     }
 
+    /// Compares the OpenAPI document with a file, which belongs into version control. With the variable
+    /// `THRONG_SCHEMA`, as for [`assert_schema`](crate::assert_schema), it writes the file instead.
+    ///
+    /// # Panics
+    ///
+    /// If they differ, the file cannot be read or written, or the application has no API.
+    #[track_caller]
+    pub fn assert_openapi(&self, path: impl AsRef<Path>) {
+        let path = path.as_ref();
+        if let Err(failure) = crate::openapi::check(&self.openapi(), path) {
+            panic!("{}: {failure}", path.display());
+        }
+    }
+
+    /// The OpenAPI document, as the command `openapi` prints it.
+    ///
+    /// # Panics
+    ///
+    /// If the application has no API.
+    #[track_caller]
+    pub fn openapi(&self) -> String {
+        self.assembly.openapi.as_ref().expect("the application has no API: add a route by `App::api`")()
+    }
+
     fn assemble(app: App<S>, store: &Store, cluster: Option<&Cluster>) -> TestApp<S> {
         match assemble_for_test(app, store, cluster) {
             Ok(assembly) => TestApp { _node: None, state: part_of(&assembly), assembly },

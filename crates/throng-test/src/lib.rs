@@ -53,6 +53,8 @@ mod down;
 #[cfg(feature = "live")]
 pub mod live;
 mod node;
+#[cfg(feature = "app")]
+mod openapi;
 mod probe;
 mod receive;
 mod renamed;

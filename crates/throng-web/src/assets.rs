@@ -40,6 +40,7 @@ pub const JS_CLIENT: &[Asset] = &[
     Asset::new("/client/push.js", include_str!("../client/push.js")),
     Asset::new("/client/socket.js", include_str!("../client/socket.js")),
     Asset::new("/client/timers.js", include_str!("../client/timers.js")),
+    Asset::new("/client/watches.js", include_str!("../client/watches.js")),
 ];
 
 /// Content security policy: resources come from the same server only, and inline scripts do not run.

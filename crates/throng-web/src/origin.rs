@@ -161,7 +161,7 @@ impl OriginPattern {
         Ok(OriginPattern { scheme: (!scheme.is_empty()).then_some(scheme), host, subdomains, port })
     }
 
-    fn matches(&self, origin: &Origin) -> bool {
+    pub(crate) fn matches(&self, origin: &Origin) -> bool {
         self.scheme.as_ref().is_none_or(|scheme| page_scheme(scheme) == origin.page_scheme())
             && self.port.is_none_or(|port| Some(port) == origin.port)
             && (self.host == origin.host || (self.subdomains && is_subdomain(&origin.host, &self.host)))

@@ -68,6 +68,9 @@ macro_rules! __if_erlang {
 #[cfg(feature = "accounts")]
 #[doc(inline)]
 pub use throng_accounts as accounts;
+#[cfg(feature = "api")]
+#[doc(inline)]
+pub use throng_api as api;
 #[cfg(feature = "backup")]
 #[doc(inline)]
 pub use throng_backup as backup;

@@ -101,9 +101,10 @@ fn package_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-pub(super) const PACKAGES: [&str; 36] = [
+pub(super) const PACKAGES: [&str; 37] = [
     "throng",
     "throng-accounts",
+    "throng-api",
     "throng-app",
     "throng-backup",
     "throng-cli",

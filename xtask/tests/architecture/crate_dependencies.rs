@@ -22,10 +22,12 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng-files",
         &["throng-backup", "throng-config", "throng-durable", "throng-live", "throng-runtime", "throng-web"],
     ),
+    ("throng-api", &["throng-durable", "throng-live", "throng-runtime", "throng-web"]),
     ("throng-mail", &["throng-jobs"]),
     (
         "throng-accounts",
         &[
+            "throng-api",
             "throng-durable",
             "throng-jobs",
             "throng-live",
@@ -85,6 +87,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng-app",
         &[
             "throng-accounts",
+            "throng-api",
             "throng-mail",
             "throng-backup",
             "throng-files",
@@ -134,6 +137,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng",
         &[
             "throng-accounts",
+            "throng-api",
             "throng-mail",
             "throng-app",
             "throng-backup",

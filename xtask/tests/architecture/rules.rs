@@ -50,7 +50,10 @@ const JOBS: u32 = 37;
 const LIVE: u32 = 29;
 
 /// How many rules accounts and mail have.
-const ACCOUNTS: u32 = 20;
+const ACCOUNTS: u32 = 21;
+
+/// How many rules JSON APIs have.
+const API: u32 = 9;
 
 /// How many rules new projects, their deployment and load tests have.
 const TOOLS: u32 = 41;
@@ -96,7 +99,7 @@ struct Book {
     rules: Vec<Rule>,
 }
 
-fn books() -> [Book; 11] {
+fn books() -> [Book; 12] {
     let data = [('O', 34), ('O', 35)].into_iter().chain((1..=DATA).map(|number| ('Q', number)));
     let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
@@ -106,6 +109,7 @@ fn books() -> [Book; 11] {
     let accounts = (1..=ACCOUNTS).map(|number| Rule { part: Part::Accounts, number, row: ' ' });
     [
         Book { page: "internals/account-rules.md", rules: accounts.collect() },
+        Book { page: "internals/api-rules.md", rules: counted(&[('X', API)]) },
         Book { page: "internals/live-rules.md", rules: live.collect() },
         Book { page: "internals/durable-rules.md", rules: durable },
         Book { page: "internals/job-rules.md", rules: counted(&[('H', JOBS)]) },

@@ -6,6 +6,7 @@ use super::visit::{Answer, Visit, end_session, with_cookie};
 use crate::{
     AccountError, Mistake, Pages, User,
     account::messages::{Email, HasLink},
+    auth::CookieSite,
     email,
     jobs::LinkPurpose,
     password,
@@ -65,7 +66,7 @@ pub(super) async fn set_password(earlier: Option<User>, mut visit: Visit) -> Ans
     auth.limits.forgive(&email);
     end_session(auth, earlier).await?;
     let redirect = visit.redirect(local_path(&visit.fields.next).unwrap_or(HOME), "Your password is set.");
-    with_cookie(redirect, &auth.session_cookie(&session)?)
+    with_cookie(redirect, &auth.session_cookie(&session, CookieSite::Same)?)
 }
 
 /// Returns the link, and the address of its account.

@@ -1,6 +1,8 @@
 //! The routes of accounts. No response says whether an address has an account.
 
 mod links;
+#[cfg(feature = "api")]
+pub(crate) mod session;
 mod sessions;
 mod settings;
 mod visit;

@@ -9,6 +9,7 @@ use super::{
 use crate::{
     AccountError, Mistake, PageForm, Pages, User,
     account::messages::{BeginEmailChange, CheckEmailLink, ListApiTokens},
+    auth::CookieSite,
     directory::Verified,
     email, password,
     token::Token,
@@ -80,7 +81,7 @@ pub(super) async fn change_password(Owner(user): Owner, mut visit: Visit) -> Ans
     };
     tracing::info!(account = user.id, client = %visit.client.ip(), "a password was changed");
     let redirect = visit.redirect("/account", "Your password is changed.");
-    with_cookie(redirect, &visit.auth.session_cookie(&session)?)
+    with_cookie(redirect, &visit.auth.session_cookie(&session, CookieSite::Same)?)
 }
 
 pub(super) async fn show_tokens(Owner(user): Owner, visit: Visit) -> Answer {
@@ -118,7 +119,7 @@ async fn tokens_page(visit: Visit, user: &User, form: &PageForm) -> Answer {
 /// A stolen session must not be enough to keep the account.
 async fn verify_again(visit: &Visit, user: &User) -> Result<Option<Verified>, HttpError> {
     visit.auth.limits.count_for_client(visit.client)?;
-    verify(visit, Some(&user.id), &user.email, &visit.fields.current_password).await
+    verify(&visit.auth, visit.client, Some(&user.id), &user.email, &visit.fields.current_password).await
 }
 
 /// Returns the link, and the address that it confirms.

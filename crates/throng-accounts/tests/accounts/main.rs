@@ -2,6 +2,7 @@
 
 mod api_tokens;
 mod changes;
+mod json_sessions;
 mod links;
 mod logins;
 #[allow(unreachable_pub, reason = "generated code")]

@@ -4,7 +4,7 @@ use std::{cmp::Ordering, fmt, hash, marker::PhantomData, str::FromStr};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-const BYTES_MAX: usize = 47;
+pub(super) const BYTES_MAX: usize = 47;
 
 /// The id of a record of the type `T`. It is text in URLs, JSON and SQL.
 ///

@@ -12,6 +12,8 @@ mod field_error;
 mod handle;
 mod id;
 mod id_source;
+#[cfg(feature = "json-schema")]
+mod json_schema;
 mod messages;
 mod nested_ids;
 mod record;

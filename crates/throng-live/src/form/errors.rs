@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, fmt, mem, sync::Arc};
 
+use throng_web::HttpError;
+
 use super::{names::base_name, shape::Shape};
 
 /// The application's rules for the value of a [`Form`](super::Form).
@@ -22,7 +24,7 @@ use super::{names::base_name, shape::Shape};
 ///     }
 /// }
 /// ```
-#[diagnostic::on_unimplemented(note = "a form without rules needs `impl Validate for {Self} {{}}`")]
+#[diagnostic::on_unimplemented(note = "a form or a body without rules needs `impl Validate for {Self} {{}}`")]
 pub trait Validate {
     /// A valid text for each type with a format of its own, such as `"AB-1234"` for a type of coupon codes.
     ///
@@ -59,7 +61,7 @@ impl FormErrors {
     ///
     /// # Errors
     ///
-    /// The broken rules. Their `Display` names each field, as for `HttpError::invalid`.
+    /// The broken rules. In a route, `?` answers them with 422 and a message for each field.
     pub fn of(value: &impl Validate) -> Result<(), FormErrors> {
         let mut errors = FormErrors::default();
         value.validate(&mut errors);
@@ -94,12 +96,21 @@ impl FormErrors {
         self.messages.is_empty()
     }
 
-    pub(super) fn get(&self, name: &str) -> Option<&str> {
+    /// The error of a field.
+    pub fn get(&self, name: &str) -> Option<&str> {
         self.messages.get(base_name(name)).map(String::as_str)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+    /// The name of each field that has an error, and its message.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.messages.iter().map(|(name, message)| (name.as_str(), message.as_str()))
+    }
+}
+
+impl From<FormErrors> for HttpError {
+    fn from(errors: FormErrors) -> HttpError {
+        let refusal = HttpError::invalid(errors.to_string());
+        errors.messages.into_iter().fold(refusal, |refusal, (name, message)| refusal.field(name, message))
     }
 }
 

@@ -134,8 +134,11 @@ impl TestBrowser {
     /// Connects to the socket of live views. It sends no origin, so that the endpoint may have any host.
     pub(super) async fn connect(&self, token: &str) -> Result<Connection, StatusCode> {
         let token = String::from_iter(form_urlencoded::byte_serialize(token.as_bytes()));
-        let request = Request::get(format!("/live/websocket?vsn=2.0.0&_csrf_token={token}"));
-        let mut request = request.body(()).map_err(|_| StatusCode::BAD_REQUEST)?;
+        self.connect_to(&format!("/live/websocket?vsn=2.0.0&_csrf_token={token}")).await
+    }
+
+    pub(super) async fn connect_to(&self, url: &str) -> Result<Connection, StatusCode> {
+        let mut request = Request::get(url).body(()).map_err(|_| StatusCode::BAD_REQUEST)?;
         self.add_headers(&mut request);
         let socket = self.endpoint.connect(request).await.map_err(|response| response.status())?;
         Ok(Connection::new(socket))

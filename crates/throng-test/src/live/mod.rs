@@ -23,7 +23,12 @@
 mod browser;
 mod document;
 mod inputs;
+mod json;
 mod page;
 mod rendered;
 
-pub use self::{browser::TestBrowser, page::TestPage};
+pub use self::{
+    browser::TestBrowser,
+    json::{JsonResponse, TestWatch},
+    page::TestPage,
+};

@@ -253,7 +253,9 @@ fn check_origin(parts: &Parts, here: &Origin, mounted: &MountedSocket) -> Result
     let header = parts.headers.get(header::ORIGIN);
     // A header that is not ASCII text becomes an origin that matches nothing.
     let origin = header.map(|value| value.to_str().unwrap_or_default());
-    if mounted.check_origin.allows(origin, here) {
+    let is_trusted =
+        || mounted.trusted_origins.as_ref().is_some_and(|trusted| trusted.has_sent(&parts.headers));
+    if mounted.check_origin.allows(origin, here) || is_trusted() {
         return Ok(());
     }
     telemetry::origin_refused(parts.uri.path(), origin.unwrap_or_default());

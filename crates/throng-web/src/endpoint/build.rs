@@ -26,6 +26,7 @@ use super::{
     upgrade,
 };
 use crate::{
+    http::TrustedOrigins,
     longpoll,
     origin::{CheckOrigin, Origin},
     telemetry::{Event, FanOut, Filter, Observe, Observers},
@@ -43,6 +44,7 @@ pub struct EndpointBuilder {
     url: Option<String>,
     check_origin: Option<CheckOrigin>,
     cross_origin_paths: Vec<String>,
+    trusted_origins: Vec<String>,
     error_handler: Option<ErrorHandler>,
     observers: Vec<Observe>,
     filter: Filter,
@@ -67,6 +69,7 @@ impl EndpointBuilder {
             url: None,
             check_origin: None,
             cross_origin_paths: Vec::new(),
+            trusted_origins: Vec::new(),
             error_handler: None,
             observers: Vec::new(),
             filter: Filter::default(),
@@ -138,6 +141,16 @@ impl EndpointBuilder {
     /// only pages of the same scheme, host and port may.
     pub fn check_origin(mut self, check_origin: CheckOrigin) -> Self {
         self.check_origin = Some(check_origin);
+        self
+    }
+
+    /// Trusts the pages of these origins as this site's own: `https://app.example.com`, or
+    /// `https://*.example.com` for that domain and all below it.
+    ///
+    /// Their scripts get CORS with credentials, their requests do not count as forged, and they may open each
+    /// socket that has no origin check of its own. [`EndpointBuilder::build`] reports a text that is no origin.
+    pub fn origins<'a>(mut self, origins: impl IntoIterator<Item = &'a str>) -> Self {
+        self.trusted_origins.extend(origins.into_iter().map(str::to_owned));
         self
     }
 
@@ -283,7 +296,11 @@ impl EndpointBuilder {
         let observers = Observers::new(self.observers, self.filter.hiding_always(self.gate_params));
         observe_broadcasts(&observers, &self.pubsub);
         let proxies = parse_networks(&self.proxies)?;
-        let guard = Arc::new(RouteGuard::new(&self.node, origins.requires_https(), self.cross_origin_paths));
+        let trusted = TrustedOrigins::parse(&self.trusted_origins);
+        let trusted = Arc::new(trusted.map_err(|text| EndpointError::Origin(without_passwords(text)))?);
+        let guard =
+            RouteGuard::new(&self.node, origins.requires_https(), self.cross_origin_paths, trusted.clone());
+        let guard = Arc::new(guard);
         static ENDPOINTS: AtomicU64 = AtomicU64::new(1);
         let shared = Arc::new(Shared {
             number: ENDPOINTS.fetch_add(1, Ordering::Relaxed),
@@ -311,10 +328,12 @@ impl EndpointBuilder {
         }
         for (mut mount, sockets) in self.sockets {
             let own_rule = mount.check_origin.take().or_else(|| sockets.options().check_origin.clone());
+            let trusted = own_rule.is_none().then(|| trusted.clone());
             let rule = origins.rule(own_rule, &mount.path)?;
             let websocket = mount.websocket_route();
             let longpoll = mount.longpoll_route().zip(mount.longpoll.take());
-            let mounted = MountedSocket::new(mount, sockets, rule, self.error_handler.clone(), &shared);
+            let mounted =
+                MountedSocket::new(mount, sockets, rule, trusted, self.error_handler.clone(), &shared);
             if let Some(path) = websocket {
                 let path = paths::percent_encode(&path);
                 sockets_router = sockets_router.merge(upgrade::routes(&path, mounted.clone()));
@@ -324,7 +343,8 @@ impl EndpointBuilder {
                 sockets_router = sockets_router.merge(longpoll::routes(&path, options, mounted)?);
             }
         }
-        let normalized = NormalizePath::new(sockets_router.clone(), routes).router(&router, &not_found);
+        let normalized =
+            NormalizePath::new(sockets_router.clone(), routes).router(&router, &guard, &not_found);
         let router = self.request_log.wrap(router.merge(sockets_router).merge(normalized));
         Ok(Endpoint { shared, guard, router, not_found, inherited: None })
     }
@@ -464,6 +484,12 @@ pub enum EndpointError {
     /// [`EndpointBuilder::allow_cross_origin`] has got something other than a path.
     #[error("invalid path {0:?} for `allow_cross_origin`: expected a plain prefix, such as /api")]
     CrossOriginPath(String),
+    /// [`EndpointBuilder::origins`] has got something other than one origin.
+    #[error(
+        "invalid origin {0:?}: expected one scheme and host, such as https://app.example.com, \
+         http://localhost:5173 or https://*.example.com. `*` alone would let every site act for your users"
+    )]
+    Origin(String),
     /// The endpoint's URL is invalid or has no host.
     #[error("invalid endpoint URL {0:?}: expected a scheme and a host, such as https://example.com")]
     Url(String),

@@ -132,6 +132,14 @@ impl Mount {
         self
     }
 
+    /// Gives the connect function all headers, as the session `HeaderMap`. Only the origin check guards their
+    /// cookies. For throng-api; no part of the API.
+    #[doc(hidden)]
+    pub fn session_without_token(mut self) -> Mount {
+        self.session = Some(SessionReader::of_all_headers());
+        self
+    }
+
     /// Changes what observers see of the payload of each join, before the endpoint's
     /// [`Filter`](crate::telemetry::Filter) applies. Channels get the payload unchanged.
     pub fn redact_joins(mut self, redact: fn(&mut serde_json::Value)) -> Mount {

@@ -10,7 +10,7 @@ use axum::{
 use super::{
     Limits, Mount, Refusal, Shared, mount::ErrorHandler, router::SocketType, session_cookie::SessionReader,
 };
-use crate::{origin::CheckOrigin, telemetry::Redact};
+use crate::{http::TrustedOrigins, origin::CheckOrigin, telemetry::Redact};
 
 /// A mounted socket type.
 pub(crate) struct MountedSocket {
@@ -21,6 +21,8 @@ pub(crate) struct MountedSocket {
     pub(crate) limits: Limits,
     pub(crate) shared: Arc<Shared>,
     pub(super) check_origin: CheckOrigin,
+    /// They pass besides `check_origin`, unless that is the socket's own.
+    pub(super) trusted_origins: Option<Arc<TrustedOrigins>>,
     pub(super) auth_token: bool,
     /// Subprotocols that may be selected, in order of preference.
     pub(super) subprotocols: Vec<String>,
@@ -39,6 +41,7 @@ impl MountedSocket {
         mount: Mount,
         sockets: Arc<dyn SocketType>,
         check_origin: CheckOrigin,
+        trusted_origins: Option<Arc<TrustedOrigins>>,
         error_handler: Option<ErrorHandler>,
         shared: &Arc<Shared>,
     ) -> Arc<MountedSocket> {
@@ -54,6 +57,7 @@ impl MountedSocket {
             limits,
             shared: shared.clone(),
             check_origin,
+            trusted_origins,
             auth_token,
             subprotocols: phoenix.into_iter().chain(mount.subprotocols).collect(),
             constants: mount.constants,

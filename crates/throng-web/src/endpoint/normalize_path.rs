@@ -21,7 +21,7 @@ use futures_util::FutureExt;
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
 
-use super::{not_found::NotFoundLog, paths};
+use super::{not_found::NotFoundLog, paths, route_guard::RouteGuard};
 
 /// The sockets of an endpoint, found by the normalized path of a request.
 pub(super) struct NormalizePath {
@@ -40,7 +40,12 @@ impl NormalizePath {
     /// The routes work in every router that this one is merged or nested in; the fallback works unless that
     /// router has one of its own. Merge this router last: of two routers without a fallback, axum keeps the
     /// second one's 404.
-    pub(super) fn router(self: &Arc<Self>, application: &Router, not_found: &Arc<NotFoundLog>) -> Router {
+    pub(super) fn router(
+        self: &Arc<Self>,
+        application: &Router,
+        guard: &Arc<RouteGuard>,
+        not_found: &Arc<NotFoundLog>,
+    ) -> Router {
         // Named methods instead of `any`: below `/prefix/` a route with extra slashes may become the socket's
         // own route, and axum merges the two only if at most one of them takes any method.
         let methods =
@@ -53,7 +58,7 @@ impl NormalizePath {
         let routes = self.routes_with_extra_slashes(application);
         let router = routes.iter().fold(Router::new(), |router, path| router.route(path, serve.clone()));
         let (sockets, not_found) = (self.clone(), not_found.clone());
-        router.merge(Router::new().layer(from_fn(move |request: Request, next: Next| {
+        router.merge(guard.wrap(Router::new()).layer(from_fn(move |request: Request, next: Next| {
             let (sockets, not_found) = (sockets.clone(), not_found.clone());
             async move {
                 if paths::find(&sockets.routes, request.uri().path()).is_some() {

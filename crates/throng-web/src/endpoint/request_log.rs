@@ -69,12 +69,17 @@ impl RequestLog {
         let span = tracing::error_span!(target: TARGET, "request", request_id = id.to_str().ok());
         let mut report = Report::new(&request, self, span.clone());
         request.extensions_mut().insert(report.quiet.clone());
+        request.extensions_mut().insert(RequestId(id.clone()));
         let mut response = next.run(request).instrument(span).await;
         report.status = Some(response.status().as_u16());
         response.headers_mut().entry(REQUEST_ID).or_insert(id);
         response
     }
 }
+
+/// The extension of a request with the id that its response and its log lines have.
+#[derive(Clone)]
+pub(super) struct RequestId(pub(super) HeaderValue);
 
 /// The extension of a request by which its handler makes it quiet.
 ///

@@ -1,5 +1,7 @@
-//! What the new defaults add to the application's routes: they refuse forged requests, ask browsers for
-//! HTTPS, and give each idempotency key to its user.
+//! What an endpoint adds to the application's routes: CORS for its trusted origins, and the new defaults.
+//!
+//! Those refuse forged requests, give errors as problem details, ask browsers for HTTPS, and give each
+//! idempotency key to its user.
 
 use std::sync::Arc;
 
@@ -15,27 +17,44 @@ use throng_runtime::{
     Node,
 };
 
-use crate::http::{CrossOriginAllowed, KeysHaveOwners, is_forged, refusal_of_forged};
+use super::request_log::RequestId;
+use crate::http::{
+    CrossOriginAllowed, KeysHaveOwners, TrustedOrigin, TrustedOrigins, as_problem, is_cross_origin,
+    is_forged, prefers_html, refusal_of_forged,
+};
 
 /// Two years, as OWASP advises. Subdomains may belong to other programs.
 const HSTS: HeaderValue = HeaderValue::from_static("max-age=63072000");
-const ADVICE: &str = "if other sites may send it, name its path in `EndpointBuilder::allow_cross_origin`";
+const ORIGIN_LETTERS_MAX: usize = 300;
+const ADVICE: &str = "if that is your own front end, add its origin to the setting `web.origins`, or to \
+                      `EndpointBuilder::origins`; if any site may send it, name its path in \
+                      `EndpointBuilder::allow_cross_origin`";
 
 pub(super) struct RouteGuard {
     node: Node,
     has_new_defaults: bool,
     requires_https: bool,
     cross_origin_paths: Vec<String>,
+    origins: Arc<TrustedOrigins>,
 }
 
 impl RouteGuard {
-    pub(super) fn new(node: &Node, requires_https: bool, cross_origin_paths: Vec<String>) -> RouteGuard {
+    pub(super) fn new(
+        node: &Node,
+        requires_https: bool,
+        cross_origin_paths: Vec<String>,
+        origins: Arc<TrustedOrigins>,
+    ) -> RouteGuard {
         let has_new_defaults = has_new_defaults(node);
-        RouteGuard { node: node.clone(), has_new_defaults, requires_https, cross_origin_paths }
+        RouteGuard { node: node.clone(), has_new_defaults, requires_https, cross_origin_paths, origins }
     }
 
     pub(super) fn wrap(self: &Arc<Self>, routes: Router) -> Router {
-        routes.layer(middleware::from_fn_with_state(self.clone(), guard))
+        let routes = routes.layer(middleware::from_fn_with_state(self.clone(), guard));
+        if self.origins.is_empty() {
+            return routes;
+        }
+        routes.layer(middleware::from_fn_with_state(self.origins.clone(), serve_cors))
     }
 
     /// The route of a request that another site has sent without being allowed to.
@@ -47,10 +66,12 @@ impl RouteGuard {
             request.extensions_mut().insert(CrossOriginAllowed);
             return None;
         }
-        // A client chooses the path, and not the pattern.
-        let pattern = request.extensions().get::<MatchedPath>().map_or("the fallback", MatchedPath::as_str);
-        Some(pattern.to_owned())
+        Some(route_of(request))
     }
+}
+
+async fn serve_cors(State(origins): State<Arc<TrustedOrigins>>, request: Request, next: Next) -> Response {
+    origins.serve(request, next).await
 }
 
 async fn guard(State(guard): State<Arc<RouteGuard>>, mut request: Request, next: Next) -> Response {
@@ -63,18 +84,65 @@ async fn guard(State(guard): State<Arc<RouteGuard>>, mut request: Request, next:
         }
         return response;
     }
-    if let Some(route) = forged_route {
-        warn_limited(&route, "a request of another site was refused", &ADVICE);
-        return refusal_of_forged();
+    let wants_problem = !prefers_html(request.headers());
+    let request_id = request.extensions().get().map(|RequestId(id)| id.clone());
+    let mut response = match forged_route {
+        Some(route) => {
+            warn_limited(&route, "a request of another site was refused", &advice(&origin_of(&request)));
+            refusal_of_forged()
+        }
+        None => serve(request, next).await,
+    };
+    if wants_problem {
+        response = as_problem(response, request_id).await;
     }
-    if request.headers().contains_key("idempotency-key") {
-        request.extensions_mut().insert(KeysHaveOwners);
-    }
-    let mut response = next.run(request).await;
     if guard.requires_https {
         response.headers_mut().entry(header::STRICT_TRANSPORT_SECURITY).or_insert(HSTS);
     }
     response
+}
+
+async fn serve(mut request: Request, next: Next) -> Response {
+    if request.headers().contains_key("idempotency-key") {
+        request.extensions_mut().insert(KeysHaveOwners);
+    }
+    let needs_cors = is_from_other_script(&request).then(|| (route_of(&request), origin_of(&request)));
+    let response = next.run(request).await;
+    // The application may have a layer for CORS of its own.
+    if let Some((route, origin)) = needs_cors
+        && !response.headers().contains_key(header::ACCESS_CONTROL_ALLOW_ORIGIN)
+    {
+        warn_limited(
+            &route,
+            "the browser hides a response from another site, for lack of CORS",
+            &advice(&origin),
+        );
+    }
+    response
+}
+
+/// Whether a script of an origin that is not trusted wants to read the response, or asks whether it may.
+fn is_from_other_script(request: &Request) -> bool {
+    let headers = request.headers();
+    request.method().is_safe()
+        && headers.contains_key(header::ORIGIN)
+        && headers.get("sec-fetch-mode").is_none_or(|mode| mode == "cors")
+        && request.extensions().get::<TrustedOrigin>().is_none()
+        && is_cross_origin(request)
+}
+
+/// A client chooses the path, and not the pattern.
+fn route_of(request: &Request) -> String {
+    request.extensions().get::<MatchedPath>().map_or("the fallback", MatchedPath::as_str).to_owned()
+}
+
+fn origin_of(request: &Request) -> String {
+    let origin = request.headers().get(header::ORIGIN).and_then(|origin| origin.to_str().ok());
+    origin.unwrap_or("an unknown origin").chars().take(ORIGIN_LETTERS_MAX).collect()
+}
+
+fn advice(origin: &str) -> String {
+    format!("it came from {origin}; {ADVICE}")
 }
 
 fn is_within(path: &str, folder: &str) -> bool {

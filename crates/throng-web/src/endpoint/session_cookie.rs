@@ -55,6 +55,11 @@ impl SessionReader {
         }))
     }
 
+    /// The session is a `HeaderMap` with all headers, and needs no token.
+    pub(super) fn of_all_headers() -> SessionReader {
+        SessionReader(Arc::new(|headers, _, values| drop(values.insert(VerifiedSession(headers.clone())))))
+    }
+
     /// Inserts the session into `values` if the CSRF token is valid.
     pub(super) fn read(&self, headers: &HeaderMap, csrf_token: Option<&str>, values: &mut Extensions) {
         (self.0)(headers, csrf_token, values);

@@ -69,9 +69,12 @@ fn of_call(error: &CallError) -> HttpError {
 fn of_unaccepted_call(reason: &str) -> HttpError {
     let begins = |beginnings: &[&str]| beginnings.iter().any(|words| reason.starts_with(words));
     if begins(&["an earlier call with the idempotency key"]) {
-        HttpError::conflict("a request with this idempotency key is in progress").retry_after(RETRY_AFTER)
+        HttpError::conflict("a request with this idempotency key is in progress")
+            .code("in_progress")
+            .retry_after(RETRY_AFTER)
     } else if begins(&["the idempotency key"]) {
         HttpError::invalid("this idempotency key was used for a different request; send a new key")
+            .code("idempotency_key_reused")
     } else if begins(&["invalid idempotency key", "the key has", "the message (", "the message exceeds"]) {
         too_large()
     } else if begins(&["node ", "the server on node "]) {
@@ -103,16 +106,21 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
         });
     }
     if let Some(error) = error.downcast_ref() {
-        let of_field = FieldError::of(error).map(|field| field.to_string());
+        let of_field = |status, otherwise: &'static str| match FieldError::of(error) {
+            Some(refused) => {
+                HttpError::new(status, refused.to_string()).field(refused.field, refused.message)
+            }
+            None => HttpError::new(status, otherwise),
+        };
         return Some(match error {
             DurableError::Duplicate { .. } => {
-                HttpError::conflict(of_field.unwrap_or("a value of the request is already taken".to_owned()))
+                of_field(StatusCode::CONFLICT, "a value of the request is already taken").code("taken")
             }
             DurableError::MissingTarget { .. } | DurableError::OutOfRange { .. } => {
-                HttpError::invalid(of_field.unwrap_or_default())
+                of_field(StatusCode::UNPROCESSABLE_ENTITY, "a value of the request is invalid")
             }
             DurableError::NotFound => HttpError::not_found("there is no such record"),
-            DurableError::AlreadyExists => HttpError::conflict("the record exists already"),
+            DurableError::AlreadyExists => HttpError::conflict("the record exists already").code("exists"),
             DurableError::Erased => HttpError::new(StatusCode::GONE, "the data was erased"),
             DurableError::NewerState { .. } => unavailable(),
             _ => internal(),
@@ -127,6 +135,7 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
             QueryError::Overloaded(_) => overloaded(),
             QueryError::InvalidCursor => {
                 HttpError::new(StatusCode::BAD_REQUEST, "invalid cursor; begin with the first page")
+                    .code("invalid_cursor")
             }
             _ => internal(),
         });

@@ -7,7 +7,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 
-use super::HttpError;
+use super::{HttpError, TrustedOrigin};
 
 /// Marks a request for a path that other sites may post to.
 #[derive(Clone, Debug)]
@@ -18,7 +18,7 @@ pub struct CrossOriginAllowed;
 ///
 /// Browsers say in `Sec-Fetch-Site` whether a page of another origin has sent a request, so forms need no
 /// token. A subdomain or another port is another origin. Requests with a safe method, such as `GET`, always
-/// pass.
+/// pass, as do those of [trusted origins](crate::EndpointBuilder::origins).
 ///
 /// Over plain HTTP, browsers send that header only to `localhost`. Without it, `Origin` has to name the
 /// request's host, which fails for pages with `Referrer-Policy: no-referrer`. A request with neither header
@@ -43,14 +43,18 @@ pub async fn refuse_cross_origin(request: Request, next: Next) -> Response {
 }
 
 pub(crate) fn is_forged(request: &Request) -> bool {
-    !request.method().is_safe() && is_cross_origin(request)
+    !request.method().is_safe()
+        && is_cross_origin(request)
+        && request.extensions().get::<TrustedOrigin>().is_none()
 }
 
 pub(crate) fn refusal_of_forged() -> Response {
-    HttpError::forbidden("only this site's own pages may send this request").into_response()
+    HttpError::forbidden("only this site's own pages may send this request")
+        .code("forged_request")
+        .into_response()
 }
 
-fn is_cross_origin(request: &Request) -> bool {
+pub(crate) fn is_cross_origin(request: &Request) -> bool {
     let headers = request.headers();
     if let Some(site) = headers.get("sec-fetch-site") {
         // `none` is the user's own action, such as a bookmark.

@@ -7,12 +7,17 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
+use serde::Serialize;
+use serde_json::Value;
 use throng_runtime::{__private::warn_limited, Exit};
 
-use super::cause;
+use super::{cause, problem::Details};
 use crate::overload::OverloadMark;
 
-/// The error of an HTTP handler: a status, and a message in plain text that any client may read.
+/// The error of an HTTP handler: a status, and a message that any client may read.
+///
+/// Under the new defaults, a client that does not prefer HTML gets it as problem details (RFC 9457), with a
+/// [code](HttpError::code). Otherwise the body is the message in plain text.
 ///
 /// `?` converts every error. The response never contains that error's text; with a status from 500 it is
 /// logged instead. The warnings for 503 have a rate limit.
@@ -51,12 +56,20 @@ pub struct HttpError {
     pub(super) is_overload: bool,
     /// For the log only.
     cause: Option<Exit>,
+    details: Option<Box<Details>>,
 }
 
 impl HttpError {
     /// A refusal with this status. The client gets the message.
     pub fn new(status: StatusCode, message: impl Into<Cow<'static, str>>) -> HttpError {
-        HttpError { status, message: message.into(), retry_after: None, is_overload: false, cause: None }
+        HttpError {
+            status,
+            message: message.into(),
+            retry_after: None,
+            is_overload: false,
+            cause: None,
+            details: None,
+        }
     }
 
     /// Status 403: this user may not do that.
@@ -79,6 +92,29 @@ impl HttpError {
         HttpError::new(StatusCode::UNPROCESSABLE_ENTITY, message)
     }
 
+    /// Status 409 for an error of the application. Its text is the message, and its variant the
+    /// [code](HttpError::code).
+    ///
+    /// ```
+    /// # use throng_web::HttpError;
+    /// #[derive(Debug, serde::Serialize, thiserror::Error)]
+    /// enum OrderError {
+    ///     #[error("Only {left} are left.")]
+    ///     OutOfStock { left: u32 },
+    /// }
+    ///
+    /// let ordered: Result<(), _> = Err(OrderError::OutOfStock { left: 2 });
+    /// let error = ordered.map_err(HttpError::refusal).unwrap_err(); // its code is `out_of_stock`
+    /// assert_eq!((error.status().as_u16(), error.to_string()), (409, "Only 2 are left.".into()));
+    /// ```
+    pub fn refusal(error: impl fmt::Display + Serialize) -> HttpError {
+        let refusal = HttpError::conflict(error.to_string());
+        match serde_json::to_value(&error).ok().and_then(code_of_variant) {
+            Some(code) => refusal.code(code),
+            None => refusal,
+        }
+    }
+
     /// Converts a boxed error, such as those of `anyhow`, as `?` converts the others.
     pub fn boxed(error: impl Into<Box<dyn Error + Send + Sync>>) -> HttpError {
         let error = error.into();
@@ -90,6 +126,27 @@ impl HttpError {
     #[must_use]
     pub fn retry_after(self, time: Duration) -> HttpError {
         HttpError { retry_after: Some(time), ..self }
+    }
+
+    /// Sets the code by which programs tell this error from others, such as `out_of_stock`. Otherwise it
+    /// follows from the status.
+    #[must_use]
+    pub fn code(mut self, code: impl Into<Cow<'static, str>>) -> HttpError {
+        self.details.get_or_insert_default().code = Some(code.into());
+        self
+    }
+
+    /// Adds the message for one field of the request, such as `email` or `lines[0][count]`.
+    #[must_use]
+    pub fn field(mut self, name: impl Into<String>, message: impl Into<String>) -> HttpError {
+        self.details.get_or_insert_default().fields.insert(name.into(), message.into());
+        self
+    }
+
+    /// Replaces the status.
+    #[must_use]
+    pub fn with_status(self, status: StatusCode) -> HttpError {
+        HttpError { status, ..self }
     }
 
     /// The status of the response.
@@ -137,6 +194,29 @@ impl IntoResponse for HttpError {
         let seconds = self.retry_after.map(|time| time.as_nanos().div_ceil(1_000_000_000));
         let retry_after = seconds.map(|seconds| [(header::RETRY_AFTER, seconds.to_string())]);
         let mark = self.is_overload.then_some(Extension(OverloadMark));
-        (self.status, retry_after, mark, self.message).into_response()
+        let details = self.details.map(|details| Extension(*details));
+        (self.status, retry_after, mark, details, self.message).into_response()
     }
+}
+
+/// The name of an enum's variant, in snake case. serde writes it as a text, or as the only key of a map.
+fn code_of_variant(error: Value) -> Option<String> {
+    let name = match error {
+        Value::String(name) => name,
+        Value::Object(members) if members.len() == 1 => members.into_iter().next()?.0,
+        _ => return None,
+    };
+    if name.is_empty() || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {
+        return None;
+    }
+    let mut code = String::new();
+    let mut follows_lower_case = false;
+    for letter in name.chars() {
+        if letter.is_ascii_uppercase() && follows_lower_case {
+            code.push('_');
+        }
+        follows_lower_case = letter.is_ascii_lowercase();
+        code.push(letter.to_ascii_lowercase());
+    }
+    Some(code)
 }

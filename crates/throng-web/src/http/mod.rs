@@ -5,6 +5,8 @@ mod cross_origin;
 mod error;
 mod idempotency_key;
 mod key_owner;
+mod problem;
+mod trusted_origins;
 
 pub use self::{
     cause::{StatusCause, is_overload},
@@ -12,8 +14,11 @@ pub use self::{
     error::HttpError,
     idempotency_key::IdempotencyKey,
     key_owner::FindUser,
+    problem::Problem,
 };
 pub(crate) use self::{
-    cross_origin::{is_forged, refusal_of_forged},
+    cross_origin::{is_cross_origin, is_forged, refusal_of_forged},
     key_owner::KeysHaveOwners,
+    problem::{as_problem, prefers_html},
+    trusted_origins::{TrustedOrigin, TrustedOrigins},
 };

@@ -6,7 +6,7 @@
 /// Whether the arrays and objects of the text nest no deeper than `max` levels.
 ///
 /// Brackets within string literals do not count. The text need not be valid JSON.
-pub(crate) fn within(text: &str, max: usize) -> bool {
+pub fn within(text: &str, max: usize) -> bool {
     // A text with at most `max` brackets cannot nest deeper. Counting them is much faster than the exact
     // check.
     openings(text) <= max || nests_within(text, max)

@@ -13,7 +13,7 @@
 
 mod binary;
 mod decode;
-mod depth;
+pub(crate) mod depth;
 mod encode;
 mod frame;
 mod message;

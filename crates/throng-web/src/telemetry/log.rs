@@ -26,8 +26,8 @@ pub(crate) fn refused(path: &str, status: u16, why: &str) {
 }
 
 pub(crate) fn origin_refused(path: &str, origin: &str) {
-    let hint = "to allow this origin, add it to `check_origin`; behind a proxy that terminates TLS, call \
-                `behind_tls()` on the endpoint builder";
+    let hint = "to allow this origin, add it to the setting `web.origins`, or to `check_origin`; behind a \
+                proxy that terminates TLS, call `behind_tls()` on the endpoint builder";
     tracing::warn!(target: TARGET, path, origin, hint, "origin refused");
 }
 

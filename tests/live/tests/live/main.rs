@@ -3,6 +3,7 @@
 
 mod access;
 mod adoption;
+mod api;
 mod components;
 mod counter;
 mod disconnects;

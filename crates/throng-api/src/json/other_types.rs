@@ -1,0 +1,45 @@
+//! Refuses the texts that the decimals and dates of other crates would misread (pure, X4).
+
+use super::ReadError;
+
+const DECIMALS: [&str; 2] = ["rust_decimal::decimal::Decimal", "bigdecimal::BigDecimal"];
+/// rust_decimal rounds a longer number.
+const DECIMAL_DIGITS_MAX: usize = 28;
+
+/// A decimal reads the digits of a number, which a float would round.
+pub(super) fn is_decimal(type_name: &str) -> bool {
+    DECIMALS.contains(&type_name)
+}
+
+pub(super) fn check(type_name: &str, text: &str) -> Result<(), ReadError> {
+    let has_offset =
+        || text.split_once(['T', 't', ' ']).is_some_and(|(_, time)| time.contains(['+', '-', '[']));
+    let is_civil =
+        |name| type_name.starts_with("jiff") && type_name.contains("::civil::") && type_name.ends_with(name);
+    let refusal = if is_decimal(type_name) && !is_plain_number(text) {
+        "Expected a decimal number, such as \"19.90\"."
+    } else if type_name == DECIMALS[0] && significant_digits(text) > DECIMAL_DIGITS_MAX {
+        "This number has too many digits."
+    } else if is_civil("::Date") && text.len() != "2030-01-02".len() {
+        "Expected a date without a time, such as \"2030-01-02\"."
+    } else if is_civil("::DateTime") && has_offset() {
+        "Expected a local time without an offset, such as \"2030-01-02T03:04:05\"."
+    } else {
+        return Ok(());
+    };
+    Err(ReadError::new(refusal))
+}
+
+fn is_plain_number(text: &str) -> bool {
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
+    is_digits(whole) && is_digits(fraction)
+}
+
+pub(super) fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn significant_digits(text: &str) -> usize {
+    text.trim_start_matches(['-', '0']).bytes().filter(u8::is_ascii_digit).count()
+}
