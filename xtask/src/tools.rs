@@ -68,6 +68,8 @@ pub(crate) enum Tool {
     DockerfileUtils,
     /// Checks manifests against the schemas of Kubernetes.
     KubernetesValidate,
+    /// Tests an API against its OpenAPI document.
+    Schemathesis,
 }
 
 impl Tool {
@@ -111,6 +113,7 @@ impl Tool {
             Tool::SystemdAnalyze => &["systemd-analyze"],
             Tool::DockerfileUtils => &["dockerfile-utils"],
             Tool::KubernetesValidate => &["kubernetes-validate"],
+            Tool::Schemathesis => &["schemathesis"],
         }
     }
 
@@ -145,7 +148,7 @@ impl Tool {
             // What installs them.
             Tool::DockerfileUtils if Tool::Npm.find().is_some() => return None,
             Tool::DockerfileUtils => "npm",
-            Tool::KubernetesValidate => "python3-venv",
+            Tool::KubernetesValidate | Tool::Schemathesis => "python3-venv",
         })
     }
 
@@ -182,6 +185,7 @@ impl Tool {
             Tool::SystemdAnalyze => "install systemd 252 or later",
             Tool::DockerfileUtils => "run `npm install --global dockerfile-utils`",
             Tool::KubernetesValidate => "run `pipx install kubernetes-validate`",
+            Tool::Schemathesis => "run `pipx install schemathesis`",
         }
     }
 
@@ -203,6 +207,10 @@ impl Tool {
             command.arg(folder);
             command
         };
+        let from_pypi = |package: &str| {
+            let install = command(&folder.join("bin/pip"), &format!("install --quiet {package}"));
+            vec![into_folder(command(Path::new("python3"), "-m venv")), install]
+        };
         match self {
             Tool::CargoDeny => {
                 vec![into_folder(workspace::cargo("install --locked --debug cargo-deny@0.19.0 --root"))]
@@ -216,10 +224,8 @@ impl Tool {
                     "install --global --ignore-scripts dockerfile-utils@0.16.3 --prefix",
                 ))]
             }
-            Tool::KubernetesValidate => vec![
-                into_folder(command(Path::new("python3"), "-m venv")),
-                command(&folder.join("bin/pip"), "install --quiet kubernetes-validate==1.37.0"),
-            ],
+            Tool::KubernetesValidate => from_pypi("kubernetes-validate==1.37.0"),
+            Tool::Schemathesis => from_pypi("schemathesis==4.32.5"),
             _ => Vec::new(),
         }
     }

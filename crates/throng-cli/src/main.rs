@@ -80,7 +80,8 @@ fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
         return Ok(io::stdout().write_all(new::run(args)?.as_bytes())?);
     }
     if let Command::Generate(generator) = &cli.command {
-        if cli.node.is_some() || cli.socket.is_some() || cli.json {
+        // clap gives the `--json` of a record to the global option too.
+        if cli.node.is_some() || cli.socket.is_some() || (cli.json && !generator.is_json()) {
             return Err("-n, --node, --socket and --json are for running nodes: leave them out".into());
         }
         return Ok(io::stdout().write_all(generate::run(generator, &env::current_dir()?)?.as_bytes())?);

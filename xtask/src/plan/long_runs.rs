@@ -174,7 +174,14 @@ pub(super) fn steps() -> Vec<Step> {
         Step {
             name: "new",
             about: "further projects of `throng new`, the recipes of the guide, and other tests that build programs",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium, Tool::DockerfileUtils, Tool::Postgres],
+            needs: &[
+                Tool::Node,
+                Tool::Npm,
+                Tool::Chromium,
+                Tool::DockerfileUtils,
+                Tool::Postgres,
+                Tool::Schemathesis,
+            ],
             work: Work::Tests(vec![
                 ignored_tests("cli", "--test-threads 1 release_check_ j7_"),
                 ignored_tests("facade", "release_check_"),

@@ -8,6 +8,7 @@ Examples:
   throng generate record task title notes:text done:bool due:date:optional
   throng generate record article title slug:unique status:enum:draft,published --public
   throng generate record comment body:text article:references
+  throng generate record note title body:text --json
   throng generate durable cart
   throng generate job SendReceipt
   throng generate live open-orders";
@@ -16,7 +17,7 @@ Examples:
 pub(crate) enum Generator {
     /// Adds sign-up, login, logout and a password reset.
     Accounts,
-    /// Adds a stored record, with live pages to list, show and edit.
+    /// Adds a stored record, with live pages to list, show and edit, or with a JSON API.
     Record(RecordArgs),
     /// Adds a durable process: state for each key, which is saved before each reply.
     Durable(NameArgs),
@@ -48,6 +49,9 @@ pub(crate) struct RecordArgs {
     /// Lets everyone read these records. Otherwise, with accounts, users see only their own.
     #[arg(long)]
     public: bool,
+    /// Makes a JSON API for a front end of your own, with OpenAPI and live lists, instead of pages.
+    #[arg(long)]
+    json: bool,
 }
 
 impl Generator {
@@ -60,6 +64,10 @@ impl Generator {
 
     pub(super) fn is_public(&self) -> bool {
         matches!(self, Self::Record(args) if args.public)
+    }
+
+    pub(crate) fn is_json(&self) -> bool {
+        matches!(self, Self::Record(args) if args.json)
     }
 
     pub(super) fn kind(&self) -> &'static str {

@@ -38,6 +38,11 @@ pub(crate) enum GenerateError {
          files from a project of `throng new --web`"
     )]
     WithoutListener,
+    #[error(
+        "`--json` needs the library of accounts, and this project has those that release 0.1.4 has generated: \
+         move them first, as \"Accounts (reference)\" in the guide describes"
+    )]
+    EarlierAccounts,
     #[error(transparent)]
     Files(#[from] NewError),
 }

@@ -35,6 +35,7 @@ pub(crate) fn run(generator: &Generator, folder: &Path) -> Result<String, Genera
         fields: &fields,
         project: &part.project,
         is_public: generator.is_public(),
+        is_json: generator.is_json(),
     };
     let context = part.context(record.variables()?);
     let render = |template: &str| templates.render(template, context.clone()).map_err(NewError::from);
@@ -118,7 +119,8 @@ impl Part<'_> {
         if is_stored && project.is_app() && name.plural() == "accounts" {
             return refuse("the accounts of users are stored under it");
         }
-        if self.is_name_used_in(&self.template()) {
+        let is_record = matches!(generator, Generator::Record(_));
+        if self.is_name_used_in(&self.template()) || (is_record && self.is_name_used_in("generate/shared/")) {
             return refuse("the new file uses another type of this name");
         }
         match generator {
@@ -159,8 +161,13 @@ impl Part<'_> {
         }
     }
 
+    /// The path of its page, or of its API.
+    fn path(&self) -> String {
+        format!("{}{}", if self.generator.is_json() { "/api" } else { "" }, self.page().path())
+    }
+
     fn is_path_taken(&self) -> bool {
-        let path = self.page().path();
+        let path = self.path();
         let is_in = |file| self.project.file_contains(&self.project.in_domain(file), &format!("\"{path}\""));
         let is_in_app = path == "/assets" || is_in("lib.rs") || is_in("layout.rs") || is_in("web/mod.rs");
         TAKEN_PATHS.split(' ').any(|taken| taken == path) || (self.project.is_app() && is_in_app)
@@ -180,7 +187,7 @@ impl Part<'_> {
     fn files(&self) -> Vec<(String, String)> {
         let mut files = Vec::new();
         if let Generator::Accounts | Generator::Record(_) = self.generator {
-            let folder = format!("generate/{}", self.generator.kind());
+            let folder = self.template_folder();
             for (template, _) in Templates::sources() {
                 if let Some(file) = template.strip_prefix(&folder) {
                     files.push((template.to_owned(), self.module_path() + file));
@@ -202,9 +209,14 @@ impl Part<'_> {
         files
     }
 
+    /// For the generators that write several files.
+    fn template_folder(&self) -> String {
+        format!("generate/{}", if self.generator.is_json() { "json" } else { self.generator.kind() })
+    }
+
     fn template(&self) -> String {
         match self.generator {
-            Generator::Record(_) => "generate/record/mod.rs".into(),
+            Generator::Record(_) => self.template_folder() + "/mod.rs",
             Generator::Durable(_) if self.project.is_app() => "generate/app/durable.rs".into(),
             _ => format!("generate/{}.rs", self.generator.kind()),
         }
@@ -234,7 +246,7 @@ impl Part<'_> {
         let has_views = project.has(&project.in_web("layout.rs"))
             || project.file_contains(&project.in_web("endpoint.rs"), "Live::builder")
             || project.file_contains(&project.in_domain("lib.rs"), ".pages(");
-        self.generator.needs_web() && !has_views
+        self.generator.needs_web() && !self.generator.is_json() && !has_views
     }
 
     fn context(&self, mut variables: BTreeMap<&'static str, Value>) -> Value {
@@ -249,8 +261,9 @@ impl Part<'_> {
         let has_in = |file, text| project.file_contains(&project.in_domain(file), text);
         let last_setting = if has_in("lib.rs", ".pages(") { ".pages(" } else { ".settings::<" };
         let enqueues = matches!(generator, Generator::Job(_) | Generator::Workflow(_));
+        let record_features: &[_] = if generator.is_json() { &["api", "mirror"] } else { &["mirror"] };
         // The pages of a record `Event` have a type `Event` of their own.
-        let (record, import) = match self.is_name_used_in("generate/record/") {
+        let (record, import) = match self.is_name_used_in(&format!("{}/", self.template_folder())) {
             true => ("Record".to_owned(), format!("{} as Record", name.type_name())),
             false => (name.type_name(), name.type_name()),
         };
@@ -268,12 +281,14 @@ impl Part<'_> {
             ("module", name.module().into()),
             ("type", name.type_name().into()),
             ("title", self.page().title().into()),
-            ("path", self.page().path().into()),
+            ("path", self.path().into()),
             ("noun", name.title().to_lowercase().into()),
             ("app", project.is_app().into()),
             ("adds_mirror", (!has_in("lib.rs", "pub mirror: ")).into()),
-            ("throng_with_accounts", project.throng_with_feature("accounts").unwrap_or_default().into()),
-            ("throng_with_mirror", project.throng_with_feature("mirror").unwrap_or_default().into()),
+            ("throng_with_accounts", project.throng_with_features(&["accounts"]).unwrap_or_default().into()),
+            ("throng_for_record", project.throng_with_features(record_features).unwrap_or_default().into()),
+            ("json", generator.is_json().into()),
+            ("adds_api", (!project.has_module_with(".api(")).into()),
             ("plural", name.plural().into()),
             ("crate", crate_name.as_str().into()),
             ("domain", if is_split { crate_name.as_str() } else { "crate" }.into()),

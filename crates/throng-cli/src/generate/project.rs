@@ -67,17 +67,19 @@ impl ExistingProject {
         modules.next().unwrap_or("pub mod layout;").to_owned()
     }
 
-    /// The first line of the manifest that lists features of `throng`, with this feature.
-    pub(super) fn throng_with_feature(&self, feature: &str) -> Option<String> {
+    /// The first line of the manifest that lists features of `throng`, with these features.
+    pub(super) fn throng_with_features(&self, wanted: &[&str]) -> Option<String> {
         let manifest = fs::read_to_string(self.root.join(&self.domain_folder).join("Cargo.toml")).ok()?;
         let line = manifest.lines().find(|line| line.starts_with("throng = {") && line.ends_with('}'))?;
         let (before, features) = line.split_once("features = [")?;
-        let feature = format!("{feature:?}");
-        Some(if features.contains(&feature) {
-            line.to_owned()
-        } else {
-            format!("{before}features = [{feature}, {features}")
-        })
+        let missing = wanted.iter().map(|name| format!("{name:?}")).filter(|name| !features.contains(name));
+        Some(format!("{before}features = [{}{features}", String::from_iter(missing.map(|name| name + ", "))))
+    }
+
+    /// Whether a module of the domain has this text in its `mod.rs`.
+    pub(super) fn has_module_with(&self, text: &str) -> bool {
+        let folders = fs::read_dir(self.root.join(self.in_domain(""))).into_iter().flatten().flatten();
+        folders.into_iter().any(|folder| has_text(&folder.path().join("mod.rs"), text))
     }
 
     /// Makes all edits of a file or none, and returns whether it made them.

@@ -29,12 +29,16 @@ pub(super) struct Record<'a> {
     pub(super) fields: &'a [Field],
     pub(super) project: &'a ExistingProject,
     pub(super) is_public: bool,
+    pub(super) is_json: bool,
 }
 
 type Variables = BTreeMap<&'static str, Value>;
 
 impl Record<'_> {
     pub(super) fn variables(&self) -> Result<Variables, GenerateError> {
+        if self.is_json && self.owner().is_some() && !self.has_library_accounts() {
+            return Err(GenerateError::EarlierAccounts);
+        }
         let fields = self.fields.iter().map(|field| self.field_variables(field));
         let fields = fields.collect::<Result<Vec<_>, _>>()?;
         let has_text =
@@ -80,12 +84,23 @@ impl Record<'_> {
                 field.refuse("its pages would show this secret, so add it by hand, with `#[table(skip)]`")
             );
         }
-        let (kind, plain_type) = describe(&field.kind);
+        let (kind, mut plain_type) = describe(&field.kind);
+        let format = match field.kind {
+            Kind::Decimal => "Decimal",
+            Kind::Date => "Date",
+            Kind::DateTime => "Timestamp",
+            _ => "",
+        };
+        // A form has no time zone, but a program does.
+        if self.is_json && matches!(field.kind, Kind::DateTime) {
+            plain_type = "jiff::Timestamp";
+        }
         let mut variables = Variables::from([
             ("name", name.into()),
             ("title", field.name.title().into()),
             ("kind", kind.into()),
             ("type", plain_type.into()),
+            ("format", format.into()),
             ("optional", field.is_optional.into()),
             ("unique", field.is_unique.into()),
         ]);
@@ -111,10 +126,17 @@ impl Record<'_> {
         if is_own && !field.is_optional {
             return Err(field.refuse("the first record has none to refer to, so add `:optional`"));
         }
-        if !is_own && !self.project.file_contains(&file, "pub async fn choices(") {
+        let has_pages = self.project.file_contains(&file, "pub async fn choices(");
+        let has_api = self.project.file_contains(&file, "impl Writable for ");
+        if !is_own && !has_pages && !has_api {
             return Err(field.refuse(
                 "no generated record has this name: generate that first, or name it, as in \
                  `parent:references:comment`",
+            ));
+        }
+        if !is_own && !(if self.is_json { has_api } else { has_pages }) {
+            return Err(field.refuse(
+                "only one of the two records has `--json`: generate both alike, or add this field by hand",
             ));
         }
         let is_private = match is_own {

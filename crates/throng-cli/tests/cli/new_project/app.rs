@@ -21,7 +21,7 @@ use crate::new_project::{
 };
 
 /// The program of the tutorial, with all generators.
-static DINER: LazyLock<PathBuf> = LazyLock::new(|| {
+pub(super) static DINER: LazyLock<PathBuf> = LazyLock::new(|| {
     let diner = diner();
     succeeds(&mut diner.cargo("build"));
     diner.folder.join("target/debug/diner")
@@ -31,6 +31,7 @@ fn diner() -> Shop {
     Shop::lock_project("diner", "--app", |project| {
         Steps::of(project, "record event seats:int price:float");
         tutorial::follow(project);
+        Steps::of(project, "record note title --json --public");
         for words in ALL_GENERATORS.into_iter().filter(|words| *words != "accounts") {
             Steps::of(project, words);
         }
@@ -86,6 +87,7 @@ fn a_refused_record_names_the_remedy() {
     let folder = Folder::with_project("diner --app");
     succeeds(&mut folder.new_without_cargo("chat --web"));
     Steps::of(&folder.0.join("diner"), "live tasks");
+    Steps::of(&folder.0.join("diner"), "record shelf title --json");
     let before = folder.files();
     for (project, words, remedy) in [
         ("diner", "record note due:day", "string, text, integer"),
@@ -93,6 +95,7 @@ fn a_refused_record_names_the_remedy() {
         ("diner", "record note price:decimal:unique", "can be unique"),
         ("diner", "record note book:references", "generate that first"),
         ("diner", "record note parent:references:note", "add `:optional`"),
+        ("diner", "record note shelf:references", "generate both alike"),
         ("diner", "record note title Title", "another field"),
         ("diner", "record note type", "keyword"),
         ("diner", "record note api_token", "#[table(skip)]"),
@@ -110,7 +113,7 @@ fn a_refused_record_names_the_remedy() {
 fn the_tutorial_and_all_generators_pass_clippy_and_their_tests() {
     let said = succeeds(diner().cargo("test --lib").env("THRONG_SCHEMA", "update"));
     assert!(!said.contains("warning"), "{said}");
-    for module in ["board", "cart", "check_out", "event", "open_orders", "recipe", "send_receipt"] {
+    for module in ["board", "cart", "check_out", "event", "note", "open_orders", "recipe", "send_receipt"] {
         assert_has(&said, &[&format!("test {module}::")]);
     }
 }

@@ -8,7 +8,7 @@ use crate::new_project::{
     steps::Steps,
 };
 
-const GENERATORS: [&str; 7] = [
+const GENERATORS: [&str; 9] = [
     "accounts",
     "record article title slug:unique body:text status:enum:draft,published --public",
     "record comment body:text article:references parent:references:comment:optional --public",
@@ -18,6 +18,9 @@ const GENERATORS: [&str; 7] = [
     "record payout amount:decimal tip:decimal:optional due:date:unique paid:datetime:optional at:datetime \
      way:enum:bank,gift-card:optional note:optional rate:float:optional order:int:optional",
     "record table is_free:bool",
+    "record ticket title:unique body:text count:int price:decimal tip:decimal:optional due:date at:datetime:optional \
+     way:enum:bank,gift-card rate:float:optional is_open:bool parent:references:ticket:optional --json",
+    "record page slug:unique rank:int:optional reader:references:account:optional --json --public",
 ];
 
 /// The file, the line that is found, and the lines that go above it.
@@ -56,7 +59,16 @@ fn a_blog_needs_few_lines_for_its_data_and_none_to_delete_a_user() {
     println!("the blog has {lines} handwritten lines for its data");
     assert!(lines < HANDWRITTEN_LINES_MAX);
 
-    let blog = Shop::lock_project("blog", "--app", |project| {
+    let said = succeeds(blog().cargo("test --lib").env("THRONG_SCHEMA", "update"));
+    assert!(!said.contains("warning"), "{said}");
+    assert_has(
+        &said,
+        &["test deletions::", "test comment::", "test payout::", "test ticket::", "test page::"],
+    );
+}
+
+pub(super) fn blog() -> Shop {
+    Shop::lock_project("blog", "--app", |project| {
         for words in GENERATORS {
             Steps::of(project, words);
         }
@@ -64,8 +76,5 @@ fn a_blog_needs_few_lines_for_its_data_and_none_to_delete_a_user() {
         succeeds(
             Command::new("npm").args(["install", "--no-audit", "--ignore-scripts"]).current_dir(project),
         );
-    });
-    let said = succeeds(blog.cargo("test --lib").env("THRONG_SCHEMA", "update"));
-    assert!(!said.contains("warning"), "{said}");
-    assert_has(&said, &["test deletions::", "test comment::", "test payout::"]);
+    })
 }

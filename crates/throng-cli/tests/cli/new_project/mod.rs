@@ -10,6 +10,7 @@ mod builds;
 mod client;
 mod cluster;
 mod command;
+mod front_end;
 mod generate;
 mod guide;
 mod installed;
