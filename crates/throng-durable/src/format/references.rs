@@ -44,8 +44,8 @@ pub struct ReferenceField {
 pub struct Row {
     /// Where its tenant is, if the table has one.
     pub tenant: Option<Tenant>,
-    /// A field whose value does not fit its column.
-    pub misfit: Option<&'static str>,
+    /// The fields whose values do not fit their columns, each with a text of its value.
+    pub misfits: Vec<(&'static str, String)>,
     /// The fields that may refer to the records of other tenants.
     pub shared_references: &'static [&'static str],
 }

@@ -42,14 +42,15 @@ impl Added {
         after: Contents,
         is_settle: bool,
     ) -> Result<Added, DurableError> {
-        if !is_settle && after.row.misfit != before.row.misfit {
-            check_columns(&after.row)?;
+        if !is_settle {
+            check_columns(&after.row, &before.row)?;
         }
         let key = serde_json::from_str(&gate.queue.key).expect("a key is JSON");
         let tenant = tenants::of(&after.row, &[&key]);
         let earlier_tenant = tenants::of(&before.row, &[&key]);
         let has_moved = !is_settle && earlier_tenant != tenant;
-        if has_moved && earlier_tenant.is_some() && has_dependants(gate) {
+        // A new field has a blank default, which has yet to be filled.
+        if has_moved && earlier_tenant.is_some_and(|tenant| !tenant.is_empty()) && has_dependants(gate) {
             return Err(DurableError::unstorable("the state", MOVED));
         }
 
@@ -106,7 +107,7 @@ impl Added {
             };
             let item =
                 decode_item(stored).and_then(|item| (relations.check)(key.item, item)).map_err(unstorable)?;
-            check_columns(&item.row)?;
+            check_columns(&item.row, &Row::default())?;
             let own_tenant = tenants::of(&item.row, &[record_key, &item.key]);
             if item.row.tenant.is_some() && tenant.is_some() && own_tenant.as_ref() != tenant {
                 let name = key.collection;
@@ -146,8 +147,12 @@ pub(super) async fn read_targets(gate: &OutputGate, targets: &BTreeSet<Target>) 
     Some(states)
 }
 
-fn check_columns(row: &Row) -> Result<(), DurableError> {
-    row.misfit.map_or(Ok(()), |field| Err(DurableError::OutOfRange { field: field.into() }))
+/// A value that was stored before its column became narrower may stay.
+fn check_columns(row: &Row, earlier: &Row) -> Result<(), DurableError> {
+    match row.misfits.iter().find(|misfit| !earlier.misfits.contains(misfit)) {
+        Some(&(field, _)) => Err(DurableError::OutOfRange { field: field.into() }),
+        None => Ok(()),
+    }
 }
 
 fn has_dependants(gate: &OutputGate) -> bool {

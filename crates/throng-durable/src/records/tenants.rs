@@ -5,17 +5,14 @@ use serde_json::Value;
 use crate::format::references::{Row, Tenant};
 
 /// `keys` has the key of the record, and that of an item.
-///
-/// A blank tenant counts as none: it is the default of a new field that has yet to be filled.
 pub(super) fn of(row: &Row, keys: &[&Value]) -> Option<String> {
-    let text = match row.tenant.as_ref()? {
+    Some(match row.tenant.as_ref()? {
         Tenant::Field(text) => text.clone(),
         Tenant::KeyPart(position) => match keys.iter().flat_map(|key| parts(key)).nth(*position)? {
             Value::String(text) => text.clone(),
             other => other.to_string(),
         },
-    };
-    Some(text).filter(|text| !["", "0"].contains(&text.as_str()))
+    })
 }
 
 fn parts(key: &Value) -> &[Value] {
@@ -33,7 +30,7 @@ mod tests {
         let keys = [&json!(["acme", 7]), &json!("line")];
         for (tenant, expected) in [
             (Tenant::Field("acme".into()), Some("acme")),
-            (Tenant::Field(String::new()), None),
+            (Tenant::Field(String::new()), Some("")),
             (Tenant::KeyPart(0), Some("acme")),
             (Tenant::KeyPart(1), Some("7")),
             (Tenant::KeyPart(2), Some("line")),

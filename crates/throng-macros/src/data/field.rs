@@ -13,6 +13,8 @@ pub(super) struct Field<'a> {
     pub(super) attributes: &'a [Attribute],
     /// Whether serde stores it.
     pub(super) is_stored: bool,
+    /// Whether serde reads it, but does not write it.
+    pub(super) is_only_read: bool,
     pub(super) is_flattened: bool,
     /// Whether serde writes it by a function, so that its type may lack `Serialize`.
     pub(super) has_own_serializer: bool,
@@ -57,6 +59,7 @@ impl<'a> Field<'a> {
             of: &field.ty,
             attributes: &field.attrs,
             is_stored: !has("skip") && !has("skip_serializing"),
+            is_only_read: has("skip_serializing") && !has("skip_deserializing"),
             is_flattened: has("flatten"),
             has_own_serializer: has("with") || has("serialize_with"),
             is_unique: false,

@@ -11,6 +11,8 @@ use super::{
 
 const UNDECIDED: &str = "say what the deletion of its target does: add `#[record(on_delete = delete)]` to delete \
                          this value too, `clear` to remove the id, or `keep` to leave it";
+const UNWRITTEN: &str = "with `skip_serializing`, this field would never be stored. To keep it from clients, \
+                         respond with a type that lacks it; to drop it, write `#[serde(skip)]`";
 const UNFOLLOWED: &str = "a deletion follows only the ids in the named fields of a struct: move this id into \
                           such a field";
 
@@ -51,6 +53,9 @@ pub(crate) fn expand(input: &DeriveInput) -> Result<TokenStream> {
 }
 
 pub(super) fn write(name: &Ident, fields: &[Field<'_>]) -> Result<TokenStream> {
+    if let Some(field) = fields.iter().find(|field| field.is_only_read) {
+        return Err(Error::new(field.ident.span(), UNWRITTEN));
+    }
     let is_undecided =
         |field: &&Field<'_>| field.is_stored && field.on_delete.is_none() && types::has_id(field.of);
     if let Some(field) = fields.iter().find(is_undecided) {

@@ -6,6 +6,7 @@ use super::description::{Table, TableDescription, Values};
 use crate::{
     cell::Cell,
     column::{ColumnKind, Misfit},
+    datum::Datum,
     schema::kind_of_written,
 };
 
@@ -13,8 +14,15 @@ use crate::{
 #[derive(Debug)]
 pub struct RowCheck {
     description: TableDescription,
-    /// A type that the mirror does not know stops its start, so such a column needs no check.
-    kinds: Vec<Option<ColumnKind>>,
+    kinds: Vec<Kinds>,
+}
+
+/// A type that the mirror does not know stops its start, so such a column needs no check.
+#[derive(Debug)]
+struct Kinds {
+    column: Option<ColumnKind>,
+    /// That of the elements of an indexed list.
+    element: Option<ColumnKind>,
 }
 
 impl RowCheck {
@@ -31,24 +39,33 @@ impl RowCheck {
     }
 
     fn new(description: TableDescription) -> RowCheck {
-        let kinds = description.columns.iter().map(|(_, sql_type)| kind_of_written(sql_type)).collect();
-        RowCheck { description, kinds }
+        let kinds_of = |(name, sql_type): &(&str, String)| {
+            let list = description.lists.iter().find(|(list, _)| list == name);
+            Kinds {
+                column: kind_of_written(sql_type),
+                element: list.and_then(|(_, element)| kind_of_written(element)),
+            }
+        };
+        RowCheck { kinds: description.columns.iter().map(kinds_of).collect(), description }
     }
 
     fn row_of_values(&'static self, values: Values) -> Row {
         let TableDescription { columns, tenants, shared_references, .. } = &self.description;
         let mut row = Row { shared_references, ..Row::default() };
-        for (((name, _), kind), value) in columns.iter().zip(&self.kinds).zip(values.0) {
-            let cell = match (kind, value) {
-                (Some(kind), Ok(datum)) => kind.store(datum),
-                _ => Ok(Cell::Null),
-            };
-            // A wrong type is no fault of this value, and the mirror reports it.
-            if matches!(cell, Err(Misfit::Value(_))) {
-                row.misfit.get_or_insert(name);
-            }
+        for (((name, _), kinds), value) in columns.iter().zip(&self.kinds).zip(values.0) {
+            let (Some(kind), Ok(datum)) = (&kinds.column, value) else { continue };
             if tenants.contains(name) {
-                row.tenant = Some(Tenant::Field(cell.map(Cell::into_text).unwrap_or_default()));
+                row.tenant =
+                    Some(Tenant::Field(kind.store(datum.clone()).map(Cell::into_text).unwrap_or_default()));
+            }
+            let has_misfit_element = match (&kinds.element, &datum) {
+                (Some(kind), Datum::List(elements)) => {
+                    elements.iter().any(|element| is_misfit(kind, element))
+                }
+                _ => false,
+            };
+            if has_misfit_element || is_misfit(kind, &datum) {
+                row.misfits.push((name, format!("{datum:?}")));
             }
         }
         row.tenant = row.tenant.or_else(|| self.tenant_in_key().map(Tenant::KeyPart));
@@ -63,4 +80,10 @@ impl RowCheck {
             None => Some(usize::from(*tenant == "key")),
         }
     }
+}
+
+/// A wrong type is no fault of one value, and the mirror reports it.
+fn is_misfit(kind: &ColumnKind, datum: &Datum) -> bool {
+    let is_plain_text = matches!((kind, datum), (ColumnKind::Text, Datum::Text(_)));
+    !is_plain_text && matches!(kind.store(datum.clone()), Err(Misfit::Value(_)))
 }

@@ -69,6 +69,7 @@ fn u121_mistakes_in_records_are_refused_with_their_remedy() {
         ("a_secret_in_a_table", "add `#[table(skip)]`"),
         ("an_id_behind_an_alias", "add `#[record(on_delete = delete)]`"),
         ("an_id_in_a_key", "add a field of this type"),
+        ("a_field_that_is_hidden_from_the_store", "respond with a type that lacks it"),
         ("an_id_within_a_value", "move it into a field"),
         ("an_item_without_its_derive", "add `#[derive(Item)]`"),
     ] {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rust_decimal::Decimal;
 use serde::{Deserialize, Serialize};
 use throng::{
-    durable::{DurableError, Store},
+    durable::Store,
     mirror::Table,
     prelude::*,
     records::{FieldError, Id, Item, Record, Records, methods},
@@ -36,6 +36,8 @@ struct Stock {
     price: Option<Decimal>,
     count: u64,
     due: Option<jiff::Timestamp>,
+    #[table(index)]
+    batches: Vec<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, Record, Table)]
@@ -140,6 +142,7 @@ async fn u122_a_value_that_does_not_fit_its_column_is_an_error_of_its_field() {
         ("price", price("0.333")),
         ("price", price("10000")),
         ("count", Stock { count: u64::MAX, ..Stock::default() }),
+        ("batches", Stock { batches: vec![1, 1 << 63], ..Stock::default() }),
         ("due", Stock { due: Some(jiff::Timestamp::MIN), ..Stock::default() }),
     ] {
         assert_eq!(refused_field(mall.products.via(product).restock(stock.clone()).await), field);
@@ -191,13 +194,14 @@ async fn u122_an_item_has_the_tenant_of_its_record_and_that_never_changes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn u122_a_blank_tenant_is_filled_only_with_that_of_its_references() {
+async fn u122_a_blank_tenant_is_a_tenant_too_but_may_be_filled() {
     let mall = Mall::start().await;
-    let blank = Order { shop: String::new(), gifts: vec![mall.own.1], ..order(mall.own.0) };
-    let process = mall.orders.via(mall.orders.create(blank).await.unwrap());
-    let refusal = cause(process.move_to(mall.other.0.to_string()).await);
-    assert!(matches!(refusal, DurableError::MissingTarget { .. }), "{refusal}");
-    process.move_to(mall.own.0.to_string()).await.unwrap();
+    for shop in ["", "0"] {
+        let foreign = Order { shop: shop.into(), gifts: vec![mall.own.1], ..order(mall.own.0) };
+        assert_eq!(refused_field(mall.orders.create(foreign).await), "gifts");
+    }
+    let blank = mall.orders.create(Order { shop: String::new(), ..order(mall.own.0) }).await.unwrap();
+    mall.orders.via(blank).move_to(mall.own.0.to_string()).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
