@@ -20,7 +20,7 @@ pub use throng_live::{FormErrors, Validate};
 
 pub use self::{
     fields::{New, Patch, PatchError, Writable},
-    json::{Created, Json},
+    json::{Created, Json, Query},
     openapi::{Input, Operation, Output},
     routing::{Methods, delete, get, patch, post, put},
     watch::Watcher,

@@ -198,6 +198,10 @@ impl Plan {
         settings: &Arc<Settings>,
     ) -> Result<(Assembly, Option<Work>), AppError> {
         let (values, definitions) = (mem::take(&mut self.values), mem::take(&mut self.definitions));
+        if let Some(document) = self.openapi().filter(|_| !settings.is_production) {
+            // It panics for a field that `Writable` has misspelt.
+            document();
+        }
         let mut parts = Parts::new(values, definitions, tree, foundation, settings);
         let endpoint = self.build_endpoint(&mut parts, foundation, settings)?;
         for open in &self.wanted {

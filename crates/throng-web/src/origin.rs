@@ -64,10 +64,7 @@ impl CheckOrigin {
                 std::panic::catch_unwind(AssertUnwindSafe(|| decide(&origin))).unwrap_or(false)
             }
             _ if origin.host.is_empty() => false,
-            CheckOrigin::SameOrigin => {
-                origin.page_scheme() == here.page_scheme()
-                    && (&origin.host, origin.port) == (&here.host, here.port)
-            }
+            CheckOrigin::SameOrigin => origin.is_same(here),
             // The endpoint builder replaces this by `Host`.
             CheckOrigin::Url => false,
             CheckOrigin::Host(host) => origin.host.eq_ignore_ascii_case(host),
@@ -110,6 +107,10 @@ impl Origin {
     /// origin.
     pub(crate) fn page_scheme(&self) -> &str {
         page_scheme(&self.scheme)
+    }
+
+    pub(crate) fn is_same(&self, other: &Origin) -> bool {
+        self.page_scheme() == other.page_scheme() && (&self.host, self.port) == (&other.host, other.port)
     }
 
     /// The complete URL of a request to this origin, or only its path if the `Host` header was invalid.

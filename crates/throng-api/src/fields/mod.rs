@@ -47,10 +47,15 @@ fn writable_fields(members: Vec<(String, Reader<'_>)>, allowed: &[&str]) -> Resu
 
 /// Reads a record from the program's own fields and those of a request, which replace them.
 fn read<T: DeserializeOwned>((own, source): (&Fields, Source), sent: &Fields) -> Result<T, ReadError> {
-    let own = own.iter().filter(|(name, _)| !sent.contains_key(*name)).map(|field| (field, source));
-    let all = own.chain(sent.iter().map(|field| (field, Source::Request)));
-    let members = all.map(|((name, json), source)| (name.clone(), Reader::new(json, source)));
-    T::deserialize(MapAccessDeserializer::new(Members::new(members.collect())))
+    let mut members = Vec::new();
+    for (name, json) in own.iter().filter(|(name, _)| !sent.contains_key(*name)) {
+        members.push((name.clone(), Reader::new(json, source)));
+    }
+    for (name, json) in sent {
+        let earlier = own.get(name).map(String::as_str);
+        members.push((name.clone(), Reader::new(json, Source::Request).replacing(earlier)));
+    }
+    T::deserialize(MapAccessDeserializer::new(Members::new(members)))
 }
 
 fn validated<T: Validate>(record: T) -> Result<T, FormErrors> {
@@ -69,7 +74,10 @@ fn writable_properties<T: Writable + JsonSchema>(
     let mut properties = Map::new();
     for name in T::FIELDS {
         let Some(property) = schema["properties"].get(name) else {
-            panic!("`Writable::FIELDS` has {name:?}, but `{}` has no such field in JSON", T::schema_name());
+            panic!(
+                "`Writable::FIELDS` has {name:?}, but `{}` has no such field in JSON, or only in a flattened enum",
+                T::schema_name()
+            );
         };
         properties.insert((*name).to_owned(), property.clone());
     }

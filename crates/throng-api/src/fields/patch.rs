@@ -19,10 +19,11 @@ use crate::json::{ReadError, Reader, Source, read_body};
 
 const EXPECTED: &str = "_expected";
 
-/// Extracts some [writable fields](Writable) of a record from a body, as [`Json`](crate::Json) does. Pass it to
-/// a method of the record, and apply it there.
+/// Extracts some [writable fields](Writable) of a record from a body, as [`Json`](crate::Json) does. Pass it
+/// to a method of the record, and apply it there.
 ///
-/// A field that is missing stays, and `null` clears an `Option`. A list or an object is replaced as a whole.
+/// A field that is missing stays, and `null` clears an `Option`. That also holds within a struct, but a
+/// list, a map or an enum is replaced as a whole.
 /// The member `_expected` can have the values that the client has seen. If another edit has changed one of
 /// those, the request gets 409.
 ///

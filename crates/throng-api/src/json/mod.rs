@@ -2,6 +2,7 @@
 
 mod error;
 mod other_types;
+mod query;
 mod reader;
 mod writer;
 
@@ -21,6 +22,7 @@ use throng_web::{
     },
 };
 
+pub use self::query::Query;
 pub(crate) use self::{
     error::ReadError,
     reader::{Members, Reader, Source},
@@ -32,11 +34,12 @@ const DEPTH_MAX: usize = 64;
 
 /// A body in JSON: an extractor, and a response with the status 200.
 ///
-/// A request gets 422 with the name of the field if a value has the wrong type, breaks a rule of [`Validate`],
-/// or belongs to no field. It gets 400 for invalid JSON or more than 64 levels, 413 beyond axum's
-/// `DefaultBodyLimit` of 2 MiB, and 415 for another `Content-Type`.
+/// A request gets 422 with the name of the field if a value has the wrong type, breaks a rule of
+/// [`Validate`], or belongs to no field. It gets 400 for invalid JSON or more than 64 levels, 413 beyond
+/// axum's `DefaultBodyLimit` of 2 MiB, and 415 for another `Content-Type`.
 ///
-/// JavaScript would round an integer beyond 2^53. So such an integer is a string of digits in both directions.
+/// JavaScript would round an integer beyond 2^53. So such an integer is a string of digits in both
+/// directions.
 ///
 /// ```
 /// use throng::api::schemars::{self, JsonSchema};

@@ -43,3 +43,12 @@ pub(super) fn is_digits(text: &str) -> bool {
 fn significant_digits(text: &str) -> usize {
     text.trim_start_matches(['-', '0']).bytes().filter(u8::is_ascii_digit).count()
 }
+
+/// Whether a float has all digits of the number in JSON from which it was read.
+pub(super) fn has_same_digits(json: &str, float: f64) -> bool {
+    let digits = |number: &str| {
+        let mantissa = number.split(['e', 'E']).next().unwrap_or_default();
+        mantissa.replace(['-', '.'], "").trim_matches('0').to_owned()
+    };
+    digits(json) == digits(&format!("{float:e}"))
+}

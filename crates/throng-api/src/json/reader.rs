@@ -22,6 +22,8 @@ type Result<T> = std::result::Result<T, ReadError>;
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Source {
     Request,
+    /// The query of a request, in which each value is a string, or a list of them.
+    Query,
     Handler,
     /// It may have fields that its type only writes.
     Record,
@@ -33,6 +35,8 @@ pub(crate) enum Source {
 pub(crate) struct Reader<'a> {
     json: &'a str,
     source: Source,
+    /// The stored value that it replaces. A struct takes its missing fields from there.
+    earlier: Option<&'a str>,
 }
 
 /// The members of an object, in their order.
@@ -41,9 +45,23 @@ pub(crate) struct Members<'a> {
     current: Option<(String, Reader<'a>)>,
 }
 
+impl Source {
+    fn has_only_strings(self) -> bool {
+        matches!(self, Source::Query | Source::Key)
+    }
+
+    fn is_client(self) -> bool {
+        matches!(self, Source::Request | Source::Query)
+    }
+}
+
 impl<'a> Reader<'a> {
     pub(crate) fn new(json: &'a str, source: Source) -> Reader<'a> {
-        Reader { json, source }
+        Reader { json, source, earlier: None }
+    }
+
+    pub(crate) fn replacing(self, earlier: Option<&'a str>) -> Reader<'a> {
+        Reader { earlier, ..self }
     }
 
     pub(crate) fn json(self) -> &'a str {
@@ -67,7 +85,7 @@ impl<'a> Reader<'a> {
     /// A type of 64 bits or more also reads a string of digits.
     fn integer<N: FromStr + fmt::Display>(self, min: N, max: N) -> Result<N> {
         let refusal = || ReadError::new(format_args!("Expected a whole number from {min} to {max}."));
-        let takes_string = size_of::<N>() >= size_of::<u64>() || self.source == Source::Key;
+        let takes_string = size_of::<N>() >= size_of::<u64>() || self.source.has_only_strings();
         if self.is_string() && takes_string {
             let text = self.text()?;
             let is_plain = other_types::is_digits(text.strip_prefix('-').unwrap_or(&text));
@@ -75,6 +93,11 @@ impl<'a> Reader<'a> {
         }
         let digits = self.json.strip_suffix(".0").unwrap_or(self.json);
         let number = digits.parse().map_err(|_| refusal())?;
+        self.check_safe(digits)?;
+        Ok(number)
+    }
+
+    fn check_safe(self, digits: &str) -> Result<()> {
         let is_safe =
             digits.parse::<i64>().is_ok_and(|number| number.unsigned_abs() <= SAFE_INTEGER_MAX as u64);
         if !is_safe && self.source == Source::Request {
@@ -82,16 +105,25 @@ impl<'a> Reader<'a> {
                 "JavaScript rounds a number of this size. Send its digits as a string.",
             ));
         }
-        Ok(number)
+        Ok(())
+    }
+
+    /// The text of a number or a boolean.
+    fn literal(self) -> &'a str {
+        if self.source.has_only_strings() { self.json.trim_matches('"') } else { self.json }
     }
 
     fn float<N: FromStr + Copy + Into<f64>>(self) -> Result<N> {
-        let number = self.json.parse::<N>().map_err(|_| ReadError::new("Expected a number."))?;
-        if number.into().is_finite() { Ok(number) } else { Err(ReadError::new("This number is too large.")) }
+        let number = self.literal().parse::<N>().map_err(|_| ReadError::new("Expected a number."))?;
+        if number.into().is_finite() {
+            Ok(number)
+        } else {
+            Err(ReadError::new("Expected a finite number; this one is too large."))
+        }
     }
 
     fn visit_text<'de, V: Visitor<'de>>(self, text: String, visitor: V) -> Result<V::Value> {
-        if self.source == Source::Request {
+        if self.source.is_client() {
             other_types::check(type_name::<V::Value>(), &text)?;
         }
         visitor.visit_string(text)
@@ -99,14 +131,20 @@ impl<'a> Reader<'a> {
 
     fn visit_number<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         if other_types::is_decimal(type_name::<V::Value>()) {
-            self.visit_text(self.json.to_owned(), visitor)
-        } else if let Ok(number) = self.json.parse() {
-            visitor.visit_u64(number)
-        } else if let Ok(number) = self.json.parse() {
-            visitor.visit_i64(number)
-        } else {
-            visitor.visit_f64(self.float()?)
+            return self.visit_text(self.json.to_owned(), visitor);
         }
+        // The type is unknown here, as under `flatten`. It may be an integer or a decimal.
+        if let Ok(number) = self.json.parse() {
+            return self.check_safe(self.json).and_then(|()| visitor.visit_u64(number));
+        }
+        if let Ok(number) = self.json.parse() {
+            return self.check_safe(self.json).and_then(|()| visitor.visit_i64(number));
+        }
+        let number = self.float()?;
+        if self.source == Source::Request && !other_types::has_same_digits(self.json, number) {
+            return Err(ReadError::new("This number has too many digits. Send a decimal as a string."));
+        }
+        visitor.visit_f64(number)
     }
 
     fn visit_items<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
@@ -132,7 +170,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     type Error = ReadError;
 
     serde::forward_to_deserialize_any! {
-        bool char str string bytes byte_buf unit unit_struct seq tuple tuple_struct identifier
+        char str string bytes byte_buf unit unit_struct tuple tuple_struct identifier
     }
 
     integers! {
@@ -160,6 +198,18 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         }
     }
 
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
+        visitor.visit_bool(self.literal().parse().map_err(|_| ReadError::new("Expected true or false."))?)
+    }
+
+    /// A query has the only item of a list without brackets.
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
+        if self.source == Source::Query && self.is_string() {
+            return Reader::new(&format!("[{}]", self.json), Source::Query).visit_items(visitor);
+        }
+        self.deserialize_any(visitor)
+    }
+
     fn deserialize_f32<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         visitor.visit_f32(self.float()?)
     }
@@ -169,7 +219,8 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        if self.json == "null" { visitor.visit_none() } else { visitor.visit_some(self) }
+        let is_none = self.json == "null" || (self.source == Source::Query && self.json == "\"\"");
+        if is_none { visitor.visit_none() } else { visitor.visit_some(self) }
     }
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &str, visitor: V) -> Result<V::Value> {
@@ -180,8 +231,18 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         visitor.visit_map(Members::new(self.members()?))
     }
 
-    fn deserialize_struct<V: Visitor<'de>>(self, _: &str, _: &[&str], visitor: V) -> Result<V::Value> {
-        self.deserialize_map(visitor)
+    fn deserialize_struct<V: Visitor<'de>>(self, _: &str, fields: &[&str], visitor: V) -> Result<V::Value> {
+        let mut members = self.members()?;
+        let earlier = self.earlier.and_then(|json| Reader::new(json, Source::Record).members().ok());
+        for (name, stored) in
+            earlier.unwrap_or_default().into_iter().filter(|(name, _)| fields.contains(&name.as_str()))
+        {
+            match members.iter_mut().find(|(sent, _)| *sent == name) {
+                Some((_, sent)) => sent.earlier = Some(stored.json),
+                None => members.push((name, stored)),
+            }
+        }
+        visitor.visit_map(Members::new(members))
     }
 
     fn deserialize_enum<V: Visitor<'de>>(

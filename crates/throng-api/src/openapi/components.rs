@@ -1,6 +1,6 @@
 //! The named schemas of a document, and what JSON in this API changes in each schema (pure).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::{
     Schema, SchemaGenerator,
@@ -51,8 +51,15 @@ impl Components {
             let unique = insert(&mut schemas, &name, "Output", adapt(schema, adapt_integer));
             references.insert(format!("{OUTPUTS}{name}"), format!("{SCHEMAS}{unique}"));
         }
-        for (name, schema) in self.inputs.take_definitions(false) {
-            let unique = insert(&mut schemas, &name, "Input", closed(adapt_input(schema)));
+        let inputs = self.inputs.take_definitions(false);
+        let mut extended = BTreeSet::new();
+        for schema in inputs.values().chain([&*document]) {
+            add_extended(schema, &mut extended);
+        }
+        for (name, schema) in inputs {
+            let is_extended = extended.contains(&format!("{INPUTS}{name}"));
+            let schema = if is_extended { adapt_input(schema) } else { closed(adapt_input(schema)) };
+            let unique = insert(&mut schemas, &name, "Input", schema);
             references.insert(format!("{INPUTS}{name}"), format!("{SCHEMAS}{unique}"));
         }
         document["components"] = json!({ "schemas": schemas, "securitySchemes": self.security_schemes });
@@ -80,7 +87,11 @@ fn replace_references(value: &mut Value, references: &BTreeMap<String, String>) 
                 }
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(|item| replace_references(item, references)),
+        Value::Array(items) => {
+            for item in items {
+                replace_references(item, references);
+            }
+        }
         _ => {}
     }
 }
@@ -94,6 +105,17 @@ fn adapt(schema: Value, change: fn(&mut Schema)) -> Value {
 /// openapi-typescript would require each field that has a `default`.
 fn adapt_input(schema: Value) -> Value {
     adapt(adapt(schema, adapt_integer), |schema| drop(schema.remove("default")))
+}
+
+/// Adds the references that have further properties beside them, such as the tag of an enum's variant.
+fn add_extended(value: &Value, references: &mut BTreeSet<String>) {
+    if let (Some(target), Some(_)) = (value["$ref"].as_str(), value.get("properties")) {
+        references.insert(target.to_owned());
+    }
+    let members = value.as_object().into_iter().flat_map(Map::values);
+    for child in members.chain(value.as_array().into_iter().flatten()) {
+        add_extended(child, references);
+    }
 }
 
 /// A request with an unknown field is refused.

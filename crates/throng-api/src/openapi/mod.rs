@@ -1,8 +1,8 @@
 //! The OpenAPI document of an application (pure, X6).
 //!
-//! schemars describes each type twice, as it is read and as it is written, because defaults and skipped fields
-//! make those differ. A route only keeps two functions, so nothing is described until the document is asked
-//! for.
+//! schemars describes each type twice, as it is read and as it is written, because defaults and skipped
+//! fields make those differ. A route only keeps two functions, so nothing is described until the document is
+//! asked for.
 
 mod components;
 mod operation;

@@ -10,7 +10,8 @@ use super::components::{Components, PROBLEM};
 
 type Describe = fn(&mut SchemaGenerator) -> Schema;
 
-/// The description of one handler, to which its [`Input`](crate::Input)s and its [`Output`](crate::Output) add.
+/// The description of one handler, to which its [`Input`](crate::Input)s and its [`Output`](crate::Output)
+/// add.
 #[derive(Debug)]
 pub struct Operation {
     components: Components,

@@ -8,14 +8,14 @@ use throng_web::{
     axum::{
         Extension,
         body::{Body, Bytes},
-        extract::{ConnectInfo, Path, Query, Request, State},
+        extract::{ConnectInfo, Path, Request, State},
         http::{HeaderMap, Method, StatusCode, Uri},
         response::{NoContent, Response},
     },
 };
 
 use super::Operation;
-use crate::{Created, Json, New, Patch, Writable};
+use crate::{Created, Json, New, Patch, Query, Validate, Writable};
 
 /// An extractor that the handlers of an API can take.
 ///
@@ -34,7 +34,7 @@ use crate::{Created, Json, New, Patch, Writable};
 /// ```
 #[diagnostic::on_unimplemented(
     message = "the OpenAPI document cannot describe the argument `{Self}`",
-    note = "a body needs `throng::api::Json`, and not that of axum",
+    note = "take `Json` and `Query` from `throng::api`, and not from axum",
     note = "an extractor of your own needs `impl throng::api::Input for {Self} {{}}`"
 )]
 pub trait Input {
@@ -82,7 +82,7 @@ impl<T: JsonSchema> Input for Query<T> {
     }
 }
 
-impl<T: JsonSchema> Input for Json<T> {
+impl<T: JsonSchema + Validate> Input for Json<T> {
     fn describe(operation: &mut Operation) {
         operation.json_body(SchemaGenerator::subschema_for::<T>);
     }

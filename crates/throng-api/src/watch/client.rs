@@ -2,10 +2,11 @@
 
 use std::{mem, net::SocketAddr, time::Duration};
 
+use futures_util::FutureExt;
 use serde_json::value::RawValue;
 use throng_runtime::__private::warn_limited;
 use throng_web::{
-    __private::Problem,
+    __private::{Problem, answer_panic},
     ConnectInfo, HttpError,
     axum::{
         Router,
@@ -15,7 +16,7 @@ use throng_web::{
         response::{IntoResponse, Response},
     },
 };
-use tokio::time::timeout;
+use tokio::{sync::Mutex, time::timeout};
 use tower::ServiceExt;
 
 use super::watcher::{Run, SharedRun};
@@ -40,6 +41,8 @@ pub struct Client {
     routes: Router,
     headers: HeaderMap,
     peer: Option<SocketAddr>,
+    /// The watches send in turn. Together, their results could overflow the connection's outbox.
+    pub(super) sending: Mutex<()>,
 }
 
 pub(super) enum Outcome {
@@ -50,7 +53,8 @@ pub(super) enum Outcome {
 }
 
 impl Client {
-    /// The socket's `authToken` is the bearer token of the requests, which browsers cannot add to a handshake.
+    /// The socket's `authToken` is the bearer token of the requests, which browsers cannot add to a
+    /// handshake.
     pub(super) fn new(routes: Router, info: &ConnectInfo) -> Client {
         let mut headers = HeaderMap::new();
         for (name, value) in info.session::<HeaderMap>().into_iter().flatten() {
@@ -71,21 +75,25 @@ impl Client {
         for value in headers.values_mut() {
             value.set_sensitive(true);
         }
-        Client { routes, headers, peer: info.peer }
+        Client { routes, headers, peer: info.peer, sending: Mutex::default() }
     }
 
     pub(super) async fn get(&self, url: &Uri) -> (Outcome, Run) {
         let shared = SharedRun::default();
         let response = self.routes.clone().oneshot(self.request(url, &shared));
-        let response = match timeout(REQUEST_TIMEOUT, response).await {
-            Ok(Ok(response)) => response,
-            Err(_) => StatusCode::SERVICE_UNAVAILABLE.into_response(),
-        };
+        let response = answer_panic(response.map(|Ok(response)| response));
+        let response = timeout(REQUEST_TIMEOUT, response).await;
+        let response = response.unwrap_or_else(|_| StatusCode::SERVICE_UNAVAILABLE.into_response());
         let run = mem::take(&mut *shared.0.lock());
         let outcome = match result_of(response, run.has_watcher).await {
             Ok(result) => Outcome::Result(result),
             Err(response) => outcome_of_error(response).await,
         };
+        if matches!(outcome, Outcome::Result(_)) && run.changes.is_empty() {
+            let advice =
+                "pass what it reads to `Watcher::follow`; otherwise its clients get changes a minute late";
+            warn_limited(&run.route, "the handler of a watch has followed nothing", &advice);
+        }
         (outcome, run)
     }
 

@@ -38,17 +38,22 @@ pub(super) async fn run(ctx: Ctx, client: Arc<Client>, url: Uri, socket: CustomS
     let mut retry_delay = RETRY_DELAY_MIN;
     // Equal watches share their reads, so the earlier ones stay until the handler has followed them again.
     let mut followed = None;
+    let logout = Arc::new(Notify::new());
+    let mut login = None;
     loop {
         let (outcome, Run { socket_id, changes, .. }) = client.get(&url).await;
-        let logout = Arc::new(Notify::new());
-        let _subscription = socket_id.map(|id| {
+        if let Some(id) = socket_id.filter(|id| login.as_ref().is_none_or(|(known, _)| known != id)) {
             let logout = logout.clone();
-            socket.pubsub().subscribe_with(&ctx, id.as_str(), move |_| logout.notify_one())
-        });
+            let subscription =
+                socket.pubsub().subscribe_with(&ctx, id.as_str(), move |_| logout.notify_one());
+            login = Some((id, subscription));
+        }
         let delay = match outcome {
             Outcome::Result(value) => {
                 let hash = Some(hasher.hash_one(value.get()));
                 if std::mem::replace(&mut sent, hash) != hash {
+                    let _turn = client.sending.lock().await;
+                    socket.flushed().await;
                     socket.push("result", Pushed { value: &value })?;
                 }
                 retry_delay = RETRY_DELAY_MIN;

@@ -2,22 +2,26 @@
 
 use std::{fmt, ops::Deref, sync::Arc};
 
-use futures_util::{Stream, StreamExt, stream::BoxStream};
+use futures_util::{StreamExt, stream::BoxStream};
 use parking_lot::Mutex;
+use throng_durable::queries::Watch;
 use throng_live::SocketId;
 use throng_web::{
     HttpError,
-    axum::{extract::FromRequestParts, http::request::Parts},
+    axum::{
+        extract::{FromRequestParts, MatchedPath},
+        http::request::Parts,
+    },
 };
 
 use crate::{Input, Operation};
 
-/// Lets clients watch a `GET` route. It dereferences to `Login`, the extractor that admits them: `User`, one of
-/// your own, or `()` for everyone.
+/// Lets clients watch a `GET` route. It dereferences to `Login`, the extractor that admits them: `User`, one
+/// of your own, or `()` for everyone.
 ///
 /// The handler runs again whenever something that it has [followed](Watcher::follow) changes, and the client
-/// gets each different response. A status from 400 to 499 ends the watch, except for 429. A plain request gets
-/// the current result.
+/// gets each different response. A status from 400 to 499 ends the watch, except for 429. A plain request
+/// gets the current result.
 ///
 /// ```
 /// # use serde::{Deserialize, Serialize};
@@ -53,14 +57,16 @@ pub(super) struct SharedRun(pub(super) Arc<Mutex<Run>>);
 #[derive(Default)]
 pub(super) struct Run {
     pub(super) has_watcher: bool,
+    /// The pattern of its path.
+    pub(super) route: String,
     pub(super) socket_id: Option<SocketId>,
     /// Each yields when the handler has to run again.
     pub(super) changes: Vec<BoxStream<'static, ()>>,
 }
 
 impl<Login> Watcher<Login> {
-    /// Returns the current result of a watch, such as that of a record, an index or a query. Each later result
-    /// runs the handler again.
+    /// Returns the current result of a watch, which is that of a record, an index or a query. Each later
+    /// result runs the handler again.
     ///
     /// # Errors
     ///
@@ -69,23 +75,21 @@ impl<Login> Watcher<Login> {
     /// # Cancel safety
     ///
     /// Dropping the future drops the watch.
-    pub fn follow<T: 'static, E, W>(
+    pub fn follow<T: 'static>(
         &self,
-        watch: W,
-    ) -> impl Future<Output = Result<T, HttpError>> + Send + use<Login, T, E, W>
-    where
-        W: Stream<Item = Result<T, E>> + Send + 'static,
-        E: Into<HttpError> + 'static,
-    {
+        mut watch: Watch<T>,
+    ) -> impl Future<Output = Result<T, HttpError>> + Send + use<Login, T> {
         let run = self.run.clone();
         async move {
-            let mut watch = watch.boxed();
-            let first =
-                watch.next().await.ok_or_else(|| HttpError::boxed("a watch has ended without a result"))?;
-            if let Some(SharedRun(run)) = run {
-                run.lock().changes.push(watch.map(drop).boxed());
-            }
-            first.map_err(Into::into)
+            let first = match run {
+                Some(SharedRun(run)) => {
+                    let first = watch.next().await;
+                    run.lock().changes.push(watch.map(drop).boxed());
+                    first
+                }
+                None => watch.once().await,
+            };
+            Ok(first.ok_or_else(|| HttpError::boxed("a watch has ended without a result"))??)
         }
     }
 }
@@ -110,6 +114,7 @@ impl<Login: FromRequestParts<S>, S: Sync> FromRequestParts<S> for Watcher<Login>
         if let Some(SharedRun(run)) = &run {
             let mut run = run.lock();
             run.has_watcher = true;
+            run.route = parts.extensions.get().map(MatchedPath::as_str).unwrap_or_default().to_owned();
             run.socket_id = parts.extensions.get().cloned();
         }
         Ok(Watcher { login, run })

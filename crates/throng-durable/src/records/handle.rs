@@ -2,7 +2,6 @@
 
 use std::{fmt, marker::PhantomData};
 
-use futures_util::StreamExt;
 use serde::Serialize;
 use throng_runtime::{ChildSpec, IntoChild};
 
@@ -165,8 +164,7 @@ impl<T: Record> Records<T> {
 
     /// Follows a record, which is `None` while it does not exist.
     pub fn watch(&self, key: T::Key) -> Watch<Option<T>> {
-        let states = self.durable.watch(&key);
-        Watch::of_stream(states.map(|state| state.map(Option::flatten)).boxed())
+        self.durable.watch(&key).map_results(Option::flatten)
     }
 
     /// Their durable processes, for indexes, exports and the handwritten tables of a mirror.

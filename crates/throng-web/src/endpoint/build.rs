@@ -148,7 +148,8 @@ impl EndpointBuilder {
     /// `https://*.example.com` for that domain and all below it.
     ///
     /// Their scripts get CORS with credentials, their requests do not count as forged, and they may open each
-    /// socket that has no origin check of its own. [`EndpointBuilder::build`] reports a text that is no origin.
+    /// socket that has no origin check of its own. [`EndpointBuilder::build`] reports a text that is no
+    /// origin.
     pub fn origins<'a>(mut self, origins: impl IntoIterator<Item = &'a str>) -> Self {
         self.trusted_origins.extend(origins.into_iter().map(str::to_owned));
         self
@@ -329,7 +330,11 @@ impl EndpointBuilder {
         for (mut mount, sockets) in self.sockets {
             let own_rule = mount.check_origin.take().or_else(|| sockets.options().check_origin.clone());
             let trusted = own_rule.is_none().then(|| trusted.clone());
-            let rule = origins.rule(own_rule, &mount.path)?;
+            let rule = if mount.needs_exact_origin {
+                origins.exact_rule()
+            } else {
+                origins.rule(own_rule, &mount.path)?
+            };
             let websocket = mount.websocket_route();
             let longpoll = mount.longpoll_route().zip(mount.longpoll.take());
             let mounted =
@@ -417,6 +422,11 @@ impl Origins {
     /// A browser would apply this to all programs on `localhost`.
     fn requires_https(&self) -> bool {
         self.are_secure() && self.url.as_ref().is_some_and(|url| url.host != "localhost")
+    }
+
+    fn exact_rule(&self) -> CheckOrigin {
+        let Some(url) = self.url.clone() else { return CheckOrigin::SameOrigin };
+        CheckOrigin::Function(Arc::new(move |origin| origin.is_same(&url)))
     }
 
     /// The origin check of one mount, with [`CheckOrigin::Url`] resolved to the endpoint's host.

@@ -43,6 +43,8 @@ pub struct Mount {
     pub(super) websocket: Option<String>,
     pub(super) longpoll: Option<LongPoll>,
     pub(super) check_origin: Option<CheckOrigin>,
+    /// Whether only the endpoint's exact origin and the trusted origins may connect.
+    pub(super) needs_exact_origin: bool,
     pub(super) auth_token: bool,
     pub(super) subprotocols: Vec<String>,
     pub(super) limits: Vec<LimitsChange>,
@@ -65,6 +67,7 @@ impl Mount {
             websocket: Some("websocket".to_owned()),
             longpoll: None,
             check_origin: None,
+            needs_exact_origin: false,
             auth_token: false,
             subprotocols: Vec::new(),
             limits: Vec::new(),
@@ -132,11 +135,12 @@ impl Mount {
         self
     }
 
-    /// Gives the connect function all headers, as the session `HeaderMap`. Only the origin check guards their
-    /// cookies. For throng-api; no part of the API.
+    /// Gives the connect function all headers, as the session `HeaderMap`. No token guards their cookies, so
+    /// it admits only the origins that could read the endpoint's routes. For throng-api; no part of the API.
     #[doc(hidden)]
     pub fn session_without_token(mut self) -> Mount {
         self.session = Some(SessionReader::of_all_headers());
+        self.needs_exact_origin = true;
         self
     }
 

@@ -1,7 +1,7 @@
 //! What an endpoint adds to the application's routes: CORS for its trusted origins, and the new defaults.
 //!
-//! Those refuse forged requests, give errors as problem details, ask browsers for HTTPS, and give each
-//! idempotency key to its user.
+//! Those refuse forged requests, give errors and panics as problem details, ask browsers for HTTPS, and give
+//! each idempotency key to its user.
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ use throng_runtime::{
 
 use super::request_log::RequestId;
 use crate::http::{
-    CrossOriginAllowed, KeysHaveOwners, TrustedOrigin, TrustedOrigins, as_problem, is_cross_origin,
-    is_forged, prefers_html, refusal_of_forged,
+    CrossOriginAllowed, KeysHaveOwners, TrustedOrigin, TrustedOrigins, answer_panic, as_problem,
+    is_cross_origin, is_forged, prefers_html, refusal_of_forged,
 };
 
 /// Two years, as OWASP advises. Subdomains may belong to other programs.
@@ -107,7 +107,7 @@ async fn serve(mut request: Request, next: Next) -> Response {
         request.extensions_mut().insert(KeysHaveOwners);
     }
     let needs_cors = is_from_other_script(&request).then(|| (route_of(&request), origin_of(&request)));
-    let response = next.run(request).await;
+    let response = answer_panic(next.run(request)).await;
     // The application may have a layer for CORS of its own.
     if let Some((route, origin)) = needs_cors
         && !response.headers().contains_key(header::ACCESS_CONTROL_ALLOW_ORIGIN)

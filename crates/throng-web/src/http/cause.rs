@@ -122,6 +122,7 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
             DurableError::NotFound => HttpError::not_found("there is no such record"),
             DurableError::AlreadyExists => HttpError::conflict("the record exists already").code("exists"),
             DurableError::Erased => HttpError::new(StatusCode::GONE, "the data was erased"),
+            DurableError::TooLarge { .. } => too_large(),
             DurableError::NewerState { .. } => unavailable(),
             _ => internal(),
         });

@@ -1,12 +1,13 @@
 //! The error type of HTTP handlers.
 
-use std::{borrow::Cow, error::Error, fmt, time::Duration};
+use std::{borrow::Cow, error::Error, fmt, panic::AssertUnwindSafe, time::Duration};
 
 use axum::{
     Extension,
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
+use futures_util::FutureExt;
 use serde::Serialize;
 use serde_json::Value;
 use throng_runtime::{__private::warn_limited, Exit};
@@ -27,7 +28,7 @@ use crate::overload::OverloadMark;
 /// | a timeout, an overload, a stopped process, a lost node, an unavailable store, a conflict of commits, an index that is building, a node that lacks a method | 503 | 1 s |
 /// | a rate limit | 429 | until the quota allows it |
 /// | an idempotency key whose first call is in progress | 409 | 1 s |
-/// | an idempotency key that was used with other arguments; a key, message or job that is too large | 422 | |
+/// | an idempotency key that was used with other arguments; a key, message, state or job that is too large | 422 | |
 /// | a taken value of a unique index, a job that cannot be retried | 409 | |
 /// | an invalid cursor | 400 | |
 /// | an unknown job | 404 | |
@@ -199,9 +200,22 @@ impl IntoResponse for HttpError {
     }
 }
 
-/// The name of an enum's variant, in snake case. serde writes it as a text, or as the only key of a map.
+/// Turns the panic of a handler into the status 500. The panic hook has logged its message and its place.
+///
+/// # Cancel safety
+///
+/// Dropping the future drops that of the handler.
+pub async fn answer_panic(response: impl Future<Output = Response>) -> Response {
+    let response = AssertUnwindSafe(response).catch_unwind().await;
+    response.unwrap_or_else(|_| HttpError::boxed("its handler has panicked").into_response())
+}
+
+/// The name of an enum's variant, in snake case. serde writes it as a text, as a tag, or as the only key of a
+/// map.
 fn code_of_variant(error: Value) -> Option<String> {
+    let tag = ["code", "type", "kind", "tag", "error"].into_iter().find_map(|tag| error.get(tag)?.as_str());
     let name = match error {
+        _ if let Some(tag) = tag => tag.to_owned(),
         Value::String(name) => name,
         Value::Object(members) if members.len() == 1 => members.into_iter().next()?.0,
         _ => return None,

@@ -11,7 +11,7 @@ mod trusted_origins;
 pub use self::{
     cause::{StatusCause, is_overload},
     cross_origin::{CrossOriginAllowed, refuse_cross_origin},
-    error::HttpError,
+    error::{HttpError, answer_panic},
     idempotency_key::IdempotencyKey,
     key_owner::FindUser,
     problem::Problem,

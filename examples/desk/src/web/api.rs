@@ -13,7 +13,7 @@ type Answer<T> = Result<Json<T>, HttpError>;
 
 pub(super) async fn open(access: Access, key: IdempotencyKey, Json(request): Json<Request>) -> Answer<u64> {
     access.require(Role::Agent)?;
-    FormErrors::of(&request).map_err(invalid)?;
+    FormErrors::of(&request)?;
     Ok(Json(access.open_ticket(request, key.into()).await?))
 }
 
@@ -28,7 +28,7 @@ pub(super) async fn comment(
     Json(draft): Json<Draft>,
 ) -> Answer<u64> {
     access.require(Role::Agent)?;
-    FormErrors::of(&draft).map_err(invalid)?;
+    FormErrors::of(&draft)?;
     let ticket = access.ticket(number);
     let call = ticket.comment(access.member.name.clone(), draft, Vec::new());
     Ok(Json(call.idempotency_key(key).await?))
@@ -50,8 +50,4 @@ pub(super) async fn import(
 pub(super) async fn import_stage(access: Access) -> Answer<Stage> {
     access.require(Role::Owner)?;
     Ok(Json(access.import().read().await?.stage))
-}
-
-fn invalid(errors: FormErrors) -> HttpError {
-    HttpError::invalid(errors.to_string())
 }

@@ -45,7 +45,7 @@ async fn a_repeated_request_opens_one_ticket_and_an_invalid_request_names_its_fi
     let ada = site.user("ada").await;
     let refused = send(&ada, "POST", "/o/a/api/tickets", r#"{"customer": "c", "subject": "Hi"}"#).await;
     assert_eq!(refused.status(), 422);
-    assert!(refused.body().starts_with("customer: Enter an email"), "{refused:?}");
+    assert!(refused.body().contains(r#""errors":{"customer":"Enter an email"#), "{refused:?}");
     for _ in 0..2 {
         let body = r#"{"customer": "c@example.com", "subject": "Hi"}"#;
         assert_eq!(send(&ada, "POST", "/o/a/api/tickets", body).await.body(), "1");

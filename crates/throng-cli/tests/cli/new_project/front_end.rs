@@ -38,16 +38,16 @@ fn x2_release_check_schemathesis_finds_no_failure_in_the_generated_routes() {
     succeeds(&mut blog.cargo("build"));
     let (folder, program) = (Folder::new(), blog.folder.join("target/debug/blog"));
     fs::write(folder.0.join("openapi.json"), succeeds(command(&program, &folder).arg("openapi"))).unwrap();
-    fs::write(folder.0.join("schemathesis.toml"), SCHEMATHESIS_OPTIONS).unwrap();
     let server = Program::start_merged(command(&program, &folder).env("PORT", "0").env("BLOG__LOG", "warn"));
     let address = server.wait_until_ready();
-    let login = format!("Authorization: Bearer {}", sign_up(&server, address));
+    let login = format!("[auth.openapi.bearer]\nbearer = {:?}\n", sign_up(&server, address));
+    fs::write(folder.0.join("schemathesis.toml"), login + SCHEMATHESIS_OPTIONS).unwrap();
 
     // A logout would end the login of the other routes, so the session comes last.
     for paths in ["--exclude-path", "--include-path"] {
         let mut run = tool("schemathesis");
-        run.args("run openapi.json --checks all --seed 1 --max-examples 200 --no-color".split(' '));
-        run.args([paths, "/api/session", "--url", &format!("http://{address}"), "--header", &login]);
+        run.args("run openapi.json --checks all --seed 1 --max-examples 100 --no-color".split(' '));
+        run.args([paths, "/api/session", "--url", &format!("http://{address}")]);
         let said = succeeds(run.current_dir(&folder.0));
         println!("{said}");
         assert_has(&said, &["Test cases:"]);

@@ -137,7 +137,12 @@ fn a_project_with_all_generators_signs_a_user_up() {
 #[test]
 #[ignore = "needs builds of its own, npm and dockerfile-utils"]
 fn release_check_a_project_with_all_generators_works_with_the_dependencies_of_its_manifest() {
-    let (folder, said) = checked("market", "--web --cluster", "", &ALL_GENERATORS);
+    // The first comes before the accounts and all pages.
+    let first = ["record price amount:decimal since:date --json"];
+    let last = ["record stall name opened:date", "record offer title until:datetime --json"];
+    let (folder, said) =
+        checked("market", "--web --cluster", "", &[&first[..], &ALL_GENERATORS, &last].concat());
+    assert_has(&said, &["test price::tests::", "test stall::tests::", "test offer::tests::"]);
     assert_all_parts_are_tested(&said);
     sign_up(&target().join("debug/market"), &folder.0.join("market"));
 }

@@ -13,7 +13,8 @@ use std::{
 };
 
 use futures_util::{
-    Stream, StreamExt,
+    FutureExt, Stream, StreamExt,
+    future::BoxFuture,
     stream::{self, BoxStream},
 };
 use tokio::sync::watch;
@@ -33,20 +34,52 @@ use super::QueryError;
 /// reader gets only the latest. It yields the error of an outage or a building index, and continues. It ends
 /// after the error of an invalid query, and with its node.
 #[must_use = "a watch does nothing until it is read"]
-pub struct Watch<T>(BoxStream<'static, Result<T, QueryError>>);
+pub struct Watch<T> {
+    results: BoxStream<'static, Result<T, QueryError>>,
+    /// Reads the current result without the reader, which limits its rate.
+    own_read: Option<BoxFuture<'static, Result<T, QueryError>>>,
+}
 
 impl<T: 'static> Watch<T> {
     pub(crate) fn new(
         subject: Result<Subject, QueryError>,
-        decode: impl Fn(&Answer) -> Result<T, QueryError> + Send + 'static,
+        decode: impl Fn(&Answer) -> Result<T, QueryError> + Clone + Send + 'static,
     ) -> Watch<T> {
-        Watch(answers(subject).map(move |answer| decode(&*answer?)).boxed())
+        let (own_subject, own_decode) = (subject.clone(), decode.clone());
+        let own_read = async move {
+            let subject = own_subject?;
+            subject.wait_until_ready().await?;
+            let answer = Box::pin(subject.read()).await?;
+            own_decode(&answer)
+        };
+        let results = answers(subject).map(move |answer| decode(&*answer?));
+        Watch { results: results.boxed(), own_read: Some(own_read.boxed()) }
+    }
+
+    pub(crate) fn map_results<U: 'static>(self, change: fn(T) -> U) -> Watch<U> {
+        Watch {
+            results: self.results.map(move |result| result.map(change)).boxed(),
+            own_read: self.own_read.map(|read| read.map(move |result| result.map(change)).boxed()),
+        }
+    }
+
+    /// Returns only the current result, for a plain request to a route that can be watched.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    #[doc(hidden)]
+    pub async fn once(self) -> Option<Result<T, QueryError>> {
+        let Watch { mut results, own_read } = self;
+        let Some(read) = own_read else { return results.next().await };
+        drop(results);
+        Some(read.await)
     }
 
     /// Wraps the results of a mirror's query.
     #[doc(hidden)]
     pub fn of_stream(results: BoxStream<'static, Result<T, QueryError>>) -> Watch<T> {
-        Watch(results)
+        Watch { results, own_read: None }
     }
 
     /// Waits for the next result. Returns `None` when the watch has ended.
@@ -55,7 +88,7 @@ impl<T: 'static> Watch<T> {
     ///
     /// Dropping the future loses no result.
     pub async fn next(&mut self) -> Option<Result<T, QueryError>> {
-        self.0.next().await
+        self.results.next().await
     }
 }
 
@@ -63,7 +96,7 @@ impl<T> Stream for Watch<T> {
     type Item = Result<T, QueryError>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        self.0.poll_next_unpin(cx)
+        self.results.poll_next_unpin(cx)
     }
 }
 

@@ -11,6 +11,7 @@ use crate::{
 /// Ranges of stored keys after the name of their `Durable`.
 pub(super) type Ranges = Vec<Range<Vec<u8>>>;
 
+#[derive(Clone)]
 pub(crate) enum Subject {
     Page(IndexReader),
     /// With the maximum.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use throng::{
     Defaults,
     api::{
-        FormErrors, Json, Validate, formats, post,
+        FormErrors, Json, Query, Validate, formats, get, post,
         schemars::{self, JsonSchema},
     },
     app::App,
@@ -79,6 +79,8 @@ async fn x2_an_invalid_value_gets_422_with_the_name_of_its_field() {
         (r#"{ "payment": "cash" }"#, "payment", "Cash, Card"),
         (r#"{ "payment": { "Card": { "last_digits": -1 } } }"#, "payment[Card][last_digits]", "from 0"),
         (r#"{ "large": [9007199254740993] }"#, "large[0]", "as a string"),
+        (r#"{ "extra": 9007199254740993 }"#, "extra", "as a string"),
+        (r#"{ "extra": [0.30000000000000004, 1234567890123456.78] }"#, "extra[1]", "as a string"),
         (r#"{ "prices": ["1,5"] }"#, "prices[0]", "decimal"),
         (r#"{ "prices": [0.12345678901234567890123456789012] }"#, "prices[0]", "too many digits"),
         (r#"{ "day": "2030-01-02T23:00:00-05:00" }"#, "day", "without a time"),
@@ -136,4 +138,46 @@ async fn x4_large_integers_and_decimals_keep_their_digits() {
     assert_eq!(order["by_number"], json!({ "18446744073709551615": "18446744073709551614" }));
     assert_eq!(order["prices"], json!(["19.90", "1234567890.1234567891"]));
     assert_eq!(browser.post("/", order.clone()).await.body, order);
+}
+
+#[tokio::test(start_paused = true)]
+async fn x2_a_query_has_lists_and_is_checked_as_a_body_is() {
+    #[derive(Default, Serialize, Deserialize, JsonSchema)]
+    #[serde(default)]
+    struct Filter {
+        tags: Vec<u8>,
+        is_done: Option<bool>,
+        weight: Option<f64>,
+        text: String,
+        #[schemars(with = "Option<formats::Date>")]
+        day: Option<jiff::civil::Date>,
+    }
+
+    let echo = async |Query(filter): Query<Filter>| Json(filter);
+    let app = TestApp::start(App::<()>::new("shop").defaults(Defaults::V0_1_5).api("/", get(echo))).await;
+    for (query, field, value) in [
+        ("tags=1", "tags", json!([1])),
+        ("tags=1&tags[]=2&_=123", "tags", json!([1, 2])),
+        ("is_done=true", "is_done", json!(true)),
+        ("is_done=", "is_done", json!(null)),
+        ("weight=1.5", "weight", json!(1.5)),
+        ("text=%22a%22+b", "text", json!("\"a\" b")),
+    ] {
+        assert_eq!(
+            app.browser().get(&format!("/?{query}")).await.assert_status(200)[field],
+            value,
+            "{query}"
+        );
+    }
+    for (query, field) in [
+        ("isDone=true", "isDone"),
+        ("is_done=yes", "is_done"),
+        ("tags=1,2", "tags[0]"),
+        ("weight=NaN", "weight"),
+        ("text=a&text=b", "text"),
+        ("day=2030-01-02T23:00:00-08:00", "day"),
+    ] {
+        let problem = app.browser().get(&format!("/?{query}")).await.assert_status(422);
+        assert!(problem["errors"][field].is_string(), "{query}: {problem}");
+    }
 }

@@ -39,14 +39,17 @@ async fn x6_an_operation_has_its_login_its_parameters_its_body_and_its_errors() 
     let new = body_of(&document, &create["requestBody"]);
     assert_eq!(
         Vec::from_iter(new["properties"].as_object().unwrap().keys()),
-        ["name", "price", "stock", "tags"]
+        ["name", "price", "size", "stock", "tags"]
     );
     assert_eq!((&new["required"], &new["additionalProperties"]), (&json!(["name"]), &json!(false)));
     assert_eq!(new["properties"]["stock"]["type"], json!(["integer", "string"]));
     assert_eq!(new["properties"]["stock"]["default"], Value::Null);
 
     let created = body_of(&document, &create["responses"]["201"]);
-    assert_eq!(created["required"], json!(["id", "seller", "name", "price", "stock", "tags", "reviews"]));
+    assert_eq!(
+        created["required"],
+        json!(["id", "seller", "name", "price", "stock", "tags", "reviews", "size"])
+    );
     assert_eq!(created["properties"]["price"]["type"], json!(["string", "null"]));
     assert_eq!(created["properties"]["reviews"]["type"], "integer");
 
@@ -127,4 +130,24 @@ async fn x6_a_test_fails_if_the_recorded_document_is_missing_or_differs() {
     assert_eq!(failure(), None);
     fs::write(&path, app.openapi().replace("\"stock\"", "\"count\"")).unwrap();
     assert!(failure().unwrap().contains("- \"count\""));
+}
+
+#[tokio::test(start_paused = true)]
+async fn x6_the_struct_of_a_tagged_variant_admits_its_tag() {
+    #[derive(Serialize, Deserialize, JsonSchema)]
+    #[serde(tag = "type")]
+    enum Payment {
+        Card(Card),
+    }
+
+    #[derive(Serialize, Deserialize, JsonSchema)]
+    struct Card {
+        number: String,
+    }
+
+    impl Validate for Payment {}
+
+    let document = document_of(App::<()>::new("shop").api("/", put(async |_: Json<Payment>| ()))).await;
+    let card = &document["components"]["schemas"]["Card"];
+    assert_eq!((&card["required"], &card["additionalProperties"]), (&json!(["number"]), &Value::Null));
 }

@@ -39,6 +39,8 @@ fn app() -> App {
         .route("/order", get(async || HttpError::refusal(OrderError::OutOfStock { left: 2 })))
         .route("/text", get(async || HttpError::refusal("We are closed.")))
         .route("/broken", get(async || HttpError::boxed("the password is hunter2")))
+        .route("/panic", get(async || Vec::<String>::new().remove(0)))
+        .route("/tagged", get(async || HttpError::refusal(json!({ "type": "SoldOut", "left": 0 }))))
         .route("/limited", get(async move || limiter.take(()).map_err(HttpError::from)))
         .route("/numbers/{number}", get(async |_: Path<u8>, _: Query<Vec<(String, u8)>>| ()))
         .route("/key", get(async |_: IdempotencyKey| ()))
@@ -53,6 +55,8 @@ async fn x1_each_error_has_a_code_and_the_id_of_its_request() {
         ("/order", 409, "out_of_stock", "Only 2 are left."),
         ("/text", 409, "conflict", "We are closed."),
         ("/broken", 500, "internal", "internal server error"),
+        ("/panic", 500, "internal", "internal server error"),
+        ("/tagged", 409, "sold_out", "left"),
         ("/limited", 429, "rate_limited", "too many requests"),
         ("/numbers/256", 400, "bad_request", "256"),
         ("/numbers/1?size=x", 400, "bad_request", "query"),

@@ -2,7 +2,10 @@
 
 use throng::{
     prelude::*,
-    web::axum::http::{Request, Response},
+    web::{
+        CheckOrigin,
+        axum::http::{Request, Response},
+    },
 };
 use throng_test::{TestApp, TestSocket};
 use throng_test_support::Log;
@@ -89,5 +92,16 @@ async fn x3_a_text_that_is_not_one_origin_ends_the_start() {
     ] {
         let built = Endpoint::builder(&Node::new("shop"), &PubSub::new()).origins([text]).build();
         assert!(built.unwrap_err().to_string().contains("expected one scheme and host"), "{text}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn x3_only_the_exact_origin_of_the_site_opens_the_socket_of_watches() {
+    let app = shop::app()
+        .endpoint(|endpoint, ()| endpoint.url("https://shop.example").check_origin(CheckOrigin::Any));
+    let app = TestApp::start(app).await;
+    assert!(connects(&app, "https://shop.example").await);
+    for origin in ["https://shop.example:8443", "http://shop.example", "https://blog.shop.example"] {
+        assert!(!connects(&app, origin).await, "{origin}");
     }
 }

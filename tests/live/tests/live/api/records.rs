@@ -54,6 +54,13 @@ async fn x5_a_patch_leaves_missing_fields_and_clears_by_null() {
         expected[field] = value.clone();
         assert_eq!(browser.patch(&url, json!({ field: value })).await.assert_status(200), expected);
     }
+    browser.patch(&url, json!({ "size": { "width": 3, "label": "S" } })).await.assert_status(200);
+    let product = browser.patch(&url, json!({ "size": { "label": null } })).await.assert_status(200);
+    assert_eq!(product["size"], json!({ "width": 3, "label": null }));
+
+    let large = json!({ "name": "Mate", "size": { "label": "x".repeat(1_100_000) } });
+    browser.post("/products", large.clone()).await.assert_status(422);
+    browser.patch(&url, large).await.assert_status(422);
     app.products.delete(id).await.unwrap();
     browser.patch(&url, json!({})).await.assert_status(404);
 }

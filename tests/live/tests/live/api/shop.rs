@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use throng::{
     Defaults,
     api::{
-        Created, FormErrors, Input, Json, New, Operation, Patch, PatchError, Validate, Watcher, Writable,
-        formats, get,
+        Created, FormErrors, Input, Json, New, Operation, Patch, PatchError, Query, Validate, Watcher,
+        Writable, formats, get,
         schemars::{self, JsonSchema},
     },
     app::{App, Part},
@@ -19,7 +19,7 @@ use throng::{
     web::{
         Cookies, HttpError, IdempotencyKey,
         axum::{
-            extract::{FromRequestParts, Path, Query, State},
+            extract::{FromRequestParts, Path, State},
             http::{Request, StatusCode, request::Parts},
             response::NoContent,
         },
@@ -43,10 +43,20 @@ pub(super) struct Product {
     tags: BTreeSet<String>,
     #[serde(default)]
     pub(super) reviews: u32,
+    #[serde(default)]
+    #[table(skip)]
+    size: Size,
+}
+
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+struct Size {
+    width: u8,
+    label: Option<String>,
 }
 
 impl Writable for Product {
-    const FIELDS: &[&str] = &["name", "price", "stock", "tags"];
+    const FIELDS: &[&str] = &["name", "price", "stock", "tags", "size"];
 }
 
 impl Validate for Product {

@@ -12,8 +12,9 @@ use throng::{
     api::{Json, Watcher, get},
     live::SocketId,
     prelude::*,
+    queries::Watch,
     web::{
-        HttpError,
+        HttpError, SocketFrame,
         axum::http::{Request, StatusCode},
     },
 };
@@ -125,9 +126,12 @@ async fn x7_a_client_that_does_not_read_gets_the_newest_result_and_costs_no_runs
         let numbers = futures_util::stream::unfold(receiver, async |mut receiver| {
             receiver.changed().await.ok()?;
             let number = *receiver.borrow_and_update();
-            Some((Ok::<u32, HttpError>(number), receiver))
+            Some((Ok::<u32, _>(number), receiver))
         });
-        Ok(Json((watcher.follow(numbers).await?, "x".repeat(200_000))))
+        Ok::<_, HttpError>(Json((
+            watcher.follow(Watch::of_stream(Box::pin(numbers))).await?,
+            "x".repeat(200_000),
+        )))
     };
     let app = TestApp::start(shop::app().api("/numbers", get(handler))).await;
     let mut slow = app.browser().watch("/numbers").await;
@@ -175,4 +179,24 @@ async fn x8_a_watch_ends_with_its_access_at_a_logout_at_a_change_or_after_a_minu
         assert_eq!(watch.next().await.unwrap_err()["status"], 401, "{cause}");
         assert_eq!(began.elapsed().as_secs(), seconds, "{cause}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn x7_many_large_results_do_not_overflow_their_connection() {
+    let large = async |_: Watcher<()>| Json("x".repeat(300_000));
+    let app = TestApp::start(shop::app().api("/large", get(large))).await;
+    let (log, _guard) = Log::capture_of("warn");
+    let request = Request::get(SOCKET).body(()).unwrap();
+    let mut socket = app.endpoint().connect(request).await.unwrap();
+    for number in 0..20 {
+        let join = json!(["1", "1", format!("watch:{number}"), "phx_join", { "url": "/large" }]);
+        socket.send(join.to_string()).await.unwrap();
+    }
+    advance(Duration::from_secs(5)).await;
+    let mut results = 0;
+    while results < 20 {
+        let Some(SocketFrame::Text(text)) = socket.next().await else { panic!("closed after {results}") };
+        results += usize::from(text.len() > 300_000);
+    }
+    assert!(log.text().contains("has followed nothing"), "{}", log.text());
 }
