@@ -13,8 +13,8 @@ use super::{ReadError, Reader, Source};
 
 /// Extracts a struct from the query of a URL. A list repeats its name: `?tags=a&tags=b`.
 ///
-/// An invalid or unknown parameter gets 422 with its name, as in [`Json`](super::Json). An empty parameter is
-/// `None`. A name that begins with `_` is ignored, because clients add those to bypass caches.
+/// An invalid or unknown parameter gets 422 with its name, as in [`Json`](super::Json). A name that begins
+/// with `_` is ignored, because clients add those to bypass caches.
 ///
 /// ```
 /// use throng::api::schemars::{self, JsonSchema};

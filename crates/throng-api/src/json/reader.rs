@@ -219,8 +219,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        let is_none = self.json == "null" || (self.source == Source::Query && self.json == "\"\"");
-        if is_none { visitor.visit_none() } else { visitor.visit_some(self) }
+        if self.json == "null" { visitor.visit_none() } else { visitor.visit_some(self) }
     }
 
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &str, visitor: V) -> Result<V::Value> {

@@ -121,7 +121,7 @@ impl JsonSchema for KeyText {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        json_schema!({ "type": "string", "minLength": 1, "maxLength": 128 })
+        json_schema!({ "type": "string", "pattern": "^[!-~]([ -~]*[!-~])?$", "maxLength": 128 })
     }
 }
 

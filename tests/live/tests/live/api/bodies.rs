@@ -159,7 +159,6 @@ async fn x2_a_query_has_lists_and_is_checked_as_a_body_is() {
         ("tags=1", "tags", json!([1])),
         ("tags=1&tags[]=2&_=123", "tags", json!([1, 2])),
         ("is_done=true", "is_done", json!(true)),
-        ("is_done=", "is_done", json!(null)),
         ("weight=1.5", "weight", json!(1.5)),
         ("text=%22a%22+b", "text", json!("\"a\" b")),
     ] {
@@ -172,6 +171,7 @@ async fn x2_a_query_has_lists_and_is_checked_as_a_body_is() {
     for (query, field) in [
         ("isDone=true", "isDone"),
         ("is_done=yes", "is_done"),
+        ("is_done=", "is_done"),
         ("tags=1,2", "tags[0]"),
         ("weight=NaN", "weight"),
         ("text=a&text=b", "text"),
