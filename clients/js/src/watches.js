@@ -51,7 +51,7 @@ export class Watches {
   #connections = 0;
 
   /**
-   * @param {string} server its origin, such as `https://api.example.com`, or `""` for that of the page
+   * @param {string} server its origin with the scheme, or `""` for that of the page
    * @param {import("./socket.js").SocketOptions} [options] `authToken` is a bearer token; otherwise the cookies log in
    */
   constructor(server, options = {}) {

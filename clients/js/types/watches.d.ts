@@ -6,7 +6,7 @@ export class Watches<Paths = Record<string, {
     get: object;
 }>> {
     /**
-     * @param {string} server its origin, such as `https://api.example.com`, or `""` for that of the page
+     * @param {string} server its origin with the scheme, or `""` for that of the page
      * @param {import("./socket.js").SocketOptions} [options] `authToken` is a bearer token; otherwise the cookies log in
      */
     constructor(server: string, options?: import("./socket.js").SocketOptions);
