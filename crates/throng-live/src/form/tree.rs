@@ -49,8 +49,6 @@ impl<'a> Tree<'a> {
             && (!edited.is_empty() || blanks.is_some())
         {
             root.add_record(&record.json, &edited, &edited.iter().flat_map(|name| prefixes(name)).collect());
-        }
-        if let Some(record) = &texts.record {
             root.add_stored(&record.json);
         }
         root
