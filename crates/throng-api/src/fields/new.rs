@@ -33,7 +33,7 @@ impl<T: Writable> New<T> {
         self
     }
 
-    /// Reads and validates the record. A field that nobody has set gets its `#[serde(default)]`.
+    /// Reads and validates the record. A field that the body and `with` lack gets its `#[serde(default)]`.
     ///
     /// # Errors
     ///

@@ -65,7 +65,7 @@ impl Added {
         Ok(added)
     }
 
-    /// Whether the targets have to be read, although nobody waits for a refusal.
+    /// Whether a reference has a tenant to compare. Then a cast or a timer reads the targets too.
     pub(super) fn has_tenant(&self) -> bool {
         self.references.iter().any(|(_, tenant)| tenant.is_some())
     }
