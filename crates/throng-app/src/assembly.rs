@@ -150,7 +150,8 @@ impl Plan {
     pub(crate) fn openapi(&self) -> Option<OpenApi> {
         #[cfg(feature = "api")]
         if !self.api.is_empty() {
-            let (catalog, name) = (self.api.clone(), self.name);
+            let catalog = self.api.clone();
+            let name = self.name;
             return Some(Arc::new(move || catalog.document(name)));
         }
         None
@@ -198,7 +199,9 @@ impl Plan {
         settings: &Arc<Settings>,
     ) -> Result<(Assembly, Option<Work>), AppError> {
         let (values, definitions) = (mem::take(&mut self.values), mem::take(&mut self.definitions));
-        if let Some(document) = self.openapi().filter(|_| !settings.is_production) {
+        if !settings.is_production
+            && let Some(document) = self.openapi()
+        {
             // It panics for a field that `Writable` has misspelt.
             document();
         }

@@ -89,7 +89,10 @@ impl<'a> Reader<'a> {
         if self.is_string() && takes_string {
             let text = self.text()?;
             let is_plain = other_types::is_digits(text.strip_prefix('-').unwrap_or(&text));
-            return text.parse().ok().filter(|_| is_plain).ok_or_else(refusal);
+            if !is_plain {
+                return Err(refusal());
+            }
+            return text.parse().map_err(|_| refusal());
         }
         let digits = self.json.strip_suffix(".0").unwrap_or(self.json);
         let number = digits.parse().map_err(|_| refusal())?;

@@ -81,9 +81,9 @@ fn replace_references(value: &mut Value, references: &BTreeMap<String, String>) 
     match value {
         Value::Object(members) => {
             for (key, member) in members {
-                match member.as_str().filter(|_| key == "$ref").and_then(|target| references.get(target)) {
-                    Some(target) => *member = target.as_str().into(),
-                    None => replace_references(member, references),
+                match member.as_str().and_then(|target| references.get(target)) {
+                    Some(target) if key == "$ref" => *member = target.as_str().into(),
+                    _ => replace_references(member, references),
                 }
             }
         }

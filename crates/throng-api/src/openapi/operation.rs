@@ -97,7 +97,8 @@ impl Operation {
             let own = match (schema.get("properties"), schema.get("prefixItems")) {
                 (Some(properties), _) => parameter["name"].as_str().and_then(|name| properties.get(name)),
                 (None, Some(items)) => items.get(position),
-                (None, None) => Some(&schema).filter(|_| self.path_parameters == 1),
+                (None, None) if self.path_parameters == 1 => Some(&schema),
+                (None, None) => None,
             };
             if let Some(own) = own {
                 parameter["schema"] = own.clone();

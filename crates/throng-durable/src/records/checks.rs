@@ -127,7 +127,8 @@ impl Added {
         for reference in references {
             let is_shared = row.shared_references.contains(&reference.field.name);
             self.settle.targets.insert(reference.target.clone());
-            self.references.push((reference, tenant.filter(|_| !is_shared).cloned()));
+            let required_tenant = if is_shared { None } else { tenant.cloned() };
+            self.references.push((reference, required_tenant));
         }
     }
 }

@@ -45,7 +45,8 @@ impl<T: 'static> Watch<T> {
         subject: Result<Subject, QueryError>,
         decode: impl Fn(&Answer) -> Result<T, QueryError> + Clone + Send + 'static,
     ) -> Watch<T> {
-        let (own_subject, own_decode) = (subject.clone(), decode.clone());
+        let own_subject = subject.clone();
+        let own_decode = decode.clone();
         let own_read = async move {
             let subject = own_subject?;
             subject.wait_until_ready().await?;
