@@ -41,12 +41,20 @@ export async function visitor(t, options = {}) {
   return Object.assign(context, { road });
 }
 
-/** An empty tab, which counts its page loads and sockets, and records the frames that it receives. */
+/**
+ * An empty tab, which counts its page loads and the sockets that join a view, and records the frames that it
+ * receives. A page whose first answer is late also opens a socket that only probes the network.
+ */
 export async function emptyTab(context) {
   const page = Object.assign(await context.newPage(), { loads: 0, sockets: 0, received: [] });
   page.on("domcontentloaded", () => (page.loads += 1));
   page.on("websocket", (socket) => {
-    page.sockets += 1;
+    let hasJoined = false;
+    socket.on("framesent", ({ payload }) => {
+      if (hasJoined || !String(payload).includes('"phx_join"')) return;
+      hasJoined = true;
+      page.sockets += 1;
+    });
     socket.on("framereceived", ({ payload }) => page.received.push(String(payload)));
   });
   return page;
