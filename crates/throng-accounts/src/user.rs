@@ -81,9 +81,9 @@ impl User {
             return Err(HttpError::boxed("a route outside of `Auth::wrap` takes a `User`"));
         };
         // A browser adds the cookie to the request of another site, and no bearer token.
-        let is_forged = parts.extensions.get::<CrossOriginAllowed>().is_some();
-        let credential = auth.credential(&parts.headers);
-        let credential = credential.filter(|_| !is_forged || own_bearer_token(&parts.headers).is_some());
+        let is_cross_origin = parts.extensions.get::<CrossOriginAllowed>().is_some();
+        let may_be_forged = is_cross_origin && own_bearer_token(&parts.headers).is_none();
+        let credential = if may_be_forged { None } else { auth.credential(&parts.headers) };
         let user = auth.user(credential).await?;
         if let Some(user) = &user {
             // It binds a live view to its user.

@@ -20,17 +20,16 @@ use throng_runtime::{
 };
 
 use super::{
-    ChannelCount, Connections, Drain, Endpoint, Limits, Mount, MountedSocket, Refusal, Shared, SocketRouter,
-    SocketType, TrustedProxies, health, mount::ErrorHandler, normalize_path::NormalizePath,
-    not_found::NotFoundLog, paths, proxies::Network, request_log::RequestLog, route_guard::RouteGuard,
-    upgrade,
+    ChannelCount, Connections, Drain, Endpoint, EndpointError, Limits, Mount, MountedSocket, Refusal, Shared,
+    SocketRouter, SocketType, TrustedProxies, health, mount::ErrorHandler, normalize_path::NormalizePath,
+    not_found::NotFoundLog, origins::Origins, paths, proxies::Network, request_log::RequestLog,
+    route_guard::RouteGuard, upgrade,
 };
 use crate::{
     http::TrustedOrigins,
     longpoll,
-    origin::{CheckOrigin, Origin},
+    origin::CheckOrigin,
     telemetry::{Event, FanOut, Filter, Observe, Observers},
-    topic_pattern::TopicPatternError,
 };
 
 /// Configures an [`Endpoint`].
@@ -379,8 +378,12 @@ impl EndpointBuilder {
 
 /// The paths that an endpoint will serve beside the application's routes.
 pub fn own_paths(builder: &EndpointBuilder) -> Vec<String> {
-    let health = ["/health/live", "/health/ready"].into_iter().filter(|_| builder.serves_health);
-    health.map(String::from).chain(builder.sockets.iter().flat_map(|(mount, _)| mount.routes())).collect()
+    let mut paths = Vec::new();
+    if builder.serves_health {
+        paths.extend(["/health/live", "/health/ready"].map(String::from));
+    }
+    paths.extend(builder.sockets.iter().flat_map(|(mount, _)| mount.routes()));
+    paths
 }
 
 /// Reports the number of subscribers that each broadcast reaches, if there are observers.
@@ -394,49 +397,6 @@ fn observe_broadcasts(observers: &Observers, pubsub: &PubSub) {
         let bytes = broadcast.payload().as_wire().len();
         observers.emit(|_| Event::Broadcast(FanOut { topic, event, bytes, deliveries }));
     });
-}
-
-/// The endpoint's own origin, and the default origin check.
-struct Origins {
-    url: Option<Origin>,
-    default: CheckOrigin,
-}
-
-impl Origins {
-    fn new(url: Option<String>, rule: Option<CheckOrigin>) -> Result<Origins, EndpointError> {
-        let url = url.map(|url| match Origin::parse(&url) {
-            origin if origin.host.is_empty() || origin.scheme.is_empty() => {
-                Err(EndpointError::Url(without_passwords(&url)))
-            }
-            origin => Ok(origin),
-        });
-        let url = url.transpose()?;
-        let default = rule.unwrap_or(if url.is_some() { CheckOrigin::Url } else { CheckOrigin::SameOrigin });
-        Ok(Origins { url, default })
-    }
-
-    fn are_secure(&self) -> bool {
-        self.url.as_ref().is_some_and(|url| url.page_scheme() == "https")
-    }
-
-    /// A browser would apply this to all programs on `localhost`.
-    fn requires_https(&self) -> bool {
-        self.are_secure() && self.url.as_ref().is_some_and(|url| url.host != "localhost")
-    }
-
-    fn exact_rule(&self) -> CheckOrigin {
-        let Some(url) = self.url.clone() else { return CheckOrigin::SameOrigin };
-        CheckOrigin::Function(Arc::new(move |origin| origin.is_same(&url)))
-    }
-
-    /// The origin check of one mount, with [`CheckOrigin::Url`] resolved to the endpoint's host.
-    fn rule(&self, own: Option<CheckOrigin>, path: &str) -> Result<CheckOrigin, EndpointError> {
-        match (own.unwrap_or_else(|| self.default.clone()), &self.url) {
-            (CheckOrigin::Url, Some(url)) => Ok(CheckOrigin::Host(url.host.clone())),
-            (CheckOrigin::Url, None) => Err(EndpointError::NoUrl { path: path.to_owned() }),
-            (rule, _) => Ok(rule),
-        }
-    }
 }
 
 fn parse_networks(networks: &[String]) -> Result<TrustedProxies, EndpointError> {
@@ -466,76 +426,5 @@ impl fmt::Debug for EndpointBuilder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let paths: Vec<_> = self.sockets.iter().map(|(mount, _)| &mount.path).collect();
         f.debug_struct("EndpointBuilder").field("sockets", &paths).finish_non_exhaustive()
-    }
-}
-
-/// Why an endpoint could not be built.
-///
-/// `Debug` prints the same text as `Display`, as it is what a `main` that returns an error shows.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum EndpointError {
-    /// A socket's path is invalid.
-    #[error("the socket path {path:?} is invalid: {why}")]
-    Path {
-        /// The path.
-        path: String,
-        /// What is wrong with it.
-        why: String,
-    },
-    /// Two sockets have the same path, or paths that differ only in the names of their parameters.
-    #[error("the socket path {path:?} conflicts with the existing route {with:?}")]
-    PathTaken {
-        /// The path of the later one.
-        path: String,
-        /// The route that uses the path already.
-        with: String,
-    },
-    /// [`EndpointBuilder::allow_cross_origin`] has got something other than a path.
-    #[error("invalid path {0:?} for `allow_cross_origin`: expected a plain prefix, such as /api")]
-    CrossOriginPath(String),
-    /// [`EndpointBuilder::origins`] has got something other than one origin.
-    #[error(
-        "invalid origin {0:?}: expected one scheme and host, such as https://app.example.com, \
-         http://localhost:5173 or https://*.example.com. `*` alone would let every site act for your users"
-    )]
-    Origin(String),
-    /// The endpoint's URL is invalid or has no host.
-    #[error("invalid endpoint URL {0:?}: expected a scheme and a host, such as https://example.com")]
-    Url(String),
-    /// A socket checks origins against the endpoint's URL, which is not set.
-    #[error(
-        "the socket at {path:?} checks origins against the endpoint's URL, which is not set; call \
-         `EndpointBuilder::url`"
-    )]
-    NoUrl {
-        /// Where the socket is mounted.
-        path: String,
-    },
-    /// The long-poll window is not shorter than [`Limits::request_timeout`], which would cut polls off.
-    #[error("`LongPoll::window` of the socket at {path:?} must be shorter than `Limits::request_timeout`")]
-    Window {
-        /// Where the socket is mounted.
-        path: String,
-    },
-    /// The network of a trusted proxy is invalid.
-    #[error("invalid trusted proxy {0:?}: expected an IP address or a network such as 10.0.0.0/8")]
-    Network(String),
-    /// The system returned no random bytes for the secret of long-polling.
-    #[error("failed to get random bytes from the operating system for the long-polling secret: {0}")]
-    Random(String),
-    /// A channel's topic pattern is invalid.
-    #[error("the socket at {path:?} has an invalid channel route: {mistake}")]
-    Pattern {
-        /// Where the socket is mounted.
-        path: String,
-        /// What is wrong with the pattern.
-        mistake: TopicPatternError,
-    },
-}
-
-impl fmt::Debug for EndpointError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
     }
 }

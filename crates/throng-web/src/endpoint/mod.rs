@@ -13,6 +13,7 @@ mod client_session;
 mod connect;
 mod descriptors;
 mod drain;
+mod error;
 mod gate;
 mod handover;
 pub(crate) mod handshake;
@@ -23,6 +24,7 @@ mod mount;
 mod mounted_socket;
 mod normalize_path;
 mod not_found;
+mod origins;
 mod paths;
 mod peer_limit;
 mod proxies;
@@ -57,8 +59,9 @@ pub(crate) use self::{
     router::{Session, SocketType},
 };
 pub use self::{
-    build::{EndpointBuilder, EndpointError},
+    build::EndpointBuilder,
     connect::{ConnectInfo, Refusal},
+    error::EndpointError,
     gate::TokenGate,
     limits::{Drain, Limits},
     listener::{ListenError, Listener},
