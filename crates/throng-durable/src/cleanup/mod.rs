@@ -2,6 +2,7 @@
 
 mod erasures;
 pub(crate) mod events;
+mod expiry_clock;
 pub(crate) mod files;
 pub(crate) mod sweeper;
 pub(crate) mod tasks;

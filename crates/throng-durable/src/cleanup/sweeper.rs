@@ -10,6 +10,7 @@ use futures_util::future::join_all;
 use throng_runtime::__private::warn_limited;
 use tokio::time::{sleep, timeout};
 
+use super::expiry_clock::ExpiryClock;
 use crate::{
     distribution::{Host, Offer},
     format::{
@@ -32,8 +33,11 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
     while namespace.host().is_some_and(|host| !host.is_settled()) {
         sleep(START_POLL_INTERVAL).await;
     }
+    let period = namespace.settings.read().options.keep_replies_for;
+    let mut clock = ExpiryClock::new(period.saturating_add(INTERVAL));
     loop {
-        if let Err(error) = sweep(&namespace).await {
+        let now = clock.read(namespace.store.clock().awake(), namespace.now());
+        if let Err(error) = sweep(&namespace, now).await {
             report_failure(&namespace, &error);
         }
         sleep(INTERVAL).await;
@@ -57,13 +61,12 @@ fn report_failure(namespace: &Namespace, error: &StoreError) {
     warn_limited(&namespace.name, "failed to remove expired replies from the store; retrying later", error);
 }
 
-async fn sweep(namespace: &Arc<Namespace>) -> Result<(), StoreError> {
+async fn sweep(namespace: &Arc<Namespace>, now: Timestamp) -> Result<(), StoreError> {
     let is_follower = |host: Host<'_>| !host.is_scanner() && host.scanner().is_some();
     if namespace.host().is_some_and(|host| !host.is_active() || is_follower(host)) {
         return Ok(());
     }
     let prefix = name_prefix(&namespace.name);
-    let now = namespace.now();
     let end = KeyRange::prefix([&prefix[..], &now.0.to_be_bytes()].concat()).end;
     let mut range = KeyRange { end, ..KeyRange::prefix(prefix) };
     loop {

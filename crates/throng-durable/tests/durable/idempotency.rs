@@ -32,6 +32,18 @@ async fn u14_a_repeat_gets_the_stored_reply_for_24_hours_also_after_a_crash() {
     assert_eq!(call(&bank).await.unwrap(), 12);
 }
 
+#[tokio::test(start_paused = true)]
+async fn u14_a_clock_that_jumps_ahead_expires_no_key_early() {
+    let call = |bank: &Bank| bank.alice().deposit(1).idempotency_key("a");
+    let bank = Bank::start().await;
+    assert_eq!(call(&bank).await.unwrap(), 1);
+    bank.node.clock().set_skew(400 * DAY.as_micros() as i64);
+    advance(DAY - MINUTE).await;
+    assert_eq!(call(&bank).await.unwrap(), 1);
+    advance(4 * MINUTE).await;
+    assert_eq!(call(&bank).await.unwrap(), 2);
+}
+
 async fn repeat_during_the_commit(control: Control) -> Verdict {
     let bank = Site::new(control).start().await;
     bank.disk().hold();
