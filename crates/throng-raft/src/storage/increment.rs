@@ -56,7 +56,7 @@ pub(crate) async fn export_since(
 }
 
 /// Whether the position is of this log, and the log has all entries after it.
-pub(super) async fn continues(log: &Log, since: LogPosition) -> io::Result<bool> {
+async fn continues(log: &Log, since: LogPosition) -> io::Result<bool> {
     let entries = log.read_part(since.index..since.index + 1).await?;
     let id = entries.first().map(|entry| entry.log_id).or_else(|| log.purged());
     Ok(id.is_some_and(|id| LogIdRecord::from(id).position() == since))
