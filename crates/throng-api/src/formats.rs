@@ -15,6 +15,8 @@ use std::borrow::Cow;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
+pub(crate) const DECIMAL_PATTERN: &str = r"^-?[0-9]+(\.[0-9]+)?$";
+
 macro_rules! formats {
     ($($(#[$docs:meta])* $name:ident => $schema:expr;)*) => {$(
         $(#[$docs])*
@@ -48,7 +50,7 @@ formats! {
 }
 
 fn decimal(generator: &SchemaGenerator) -> Schema {
-    let mut schema = json_schema!({ "type": "string", "pattern": r"^-?[0-9]+(\.[0-9]+)?$" });
+    let mut schema = json_schema!({ "type": "string", "pattern": DECIMAL_PATTERN });
     if generator.contract().is_deserialize() {
         schema.insert("type".to_owned(), ["string", "number"].as_slice().into());
     }

@@ -17,14 +17,14 @@ pub use self::{
     new::New,
     patch::{Patch, PatchError},
 };
-use crate::json::{Members, ReadError, Reader, Source};
+use crate::json::{Buffered, Members, ReadError, Reader, Source};
 
 /// A struct of which clients may set some fields, by [`New`] and [`Patch`]. The example is at `Patch`.
 #[diagnostic::on_unimplemented(
     message = "clients may set no field of `{Self}`",
     note = "name those fields: `impl Writable for {Self} {{ const FIELDS: &[&str] = &[\"title\"]; }}`"
 )]
-pub trait Writable: Serialize + DeserializeOwned + PartialEq + Validate {
+pub trait Writable: Serialize + DeserializeOwned + JsonSchema + PartialEq + Validate {
     /// Those fields, by their names in JSON. A request with any other field gets 422.
     const FIELDS: &'static [&'static str];
 }
@@ -46,16 +46,22 @@ fn writable_fields(members: Vec<(String, Reader<'_>)>, allowed: &[&str]) -> Resu
 }
 
 /// Reads a record from the program's own fields and those of a request, which replace them.
-fn read<T: DeserializeOwned>((own, source): (&Fields, Source), sent: &Fields) -> Result<T, ReadError> {
+fn read<T: Writable>((own, source): (&Fields, Source), sent: &Fields) -> Result<T, ReadError> {
+    let buffered = Buffered::default();
     let mut members = Vec::new();
     for (name, json) in own.iter().filter(|(name, _)| !sent.contains_key(*name)) {
         members.push((name.clone(), Reader::new(json, source)));
     }
+    let mut sent_members = Vec::new();
     for (name, json) in sent {
         let earlier = own.get(name).map(String::as_str);
-        members.push((name.clone(), Reader::new(json, Source::Request).replacing(earlier)));
+        let value = Reader::new(json, Source::Request).replacing(earlier).noting(&buffered);
+        sent_members.push((name.clone(), value));
     }
-    T::deserialize(MapAccessDeserializer::new(Members::new(members)))
+    members.extend_from_slice(&sent_members);
+    let record = T::deserialize(MapAccessDeserializer::new(Members::new(members)));
+    buffered.check_fields::<T>(&sent_members)?;
+    record
 }
 
 fn validated<T: Validate>(record: T) -> Result<T, FormErrors> {
@@ -67,7 +73,7 @@ fn validated<T: Validate>(record: T) -> Result<T, FormErrors> {
 /// # Panics
 ///
 /// If the struct lacks one of these fields.
-fn writable_properties<T: Writable + JsonSchema>(
+fn writable_properties<T: Writable>(
     generator: &mut SchemaGenerator,
 ) -> (Map<String, Value>, Vec<&'static str>) {
     let schema = T::json_schema(generator).to_value();

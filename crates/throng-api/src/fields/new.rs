@@ -74,7 +74,7 @@ impl<T: Writable, S: Sync> FromRequest<S> for New<T> {
     }
 }
 
-impl<T: Writable + JsonSchema> JsonSchema for New<T> {
+impl<T: Writable> JsonSchema for New<T> {
     fn schema_name() -> Cow<'static, str> {
         format!("New{}", T::schema_name()).into()
     }

@@ -31,10 +31,11 @@ const EXPECTED: &str = "_expected";
 /// use serde::{Deserialize, Serialize};
 /// use throng::accounts::{Account, User};
 /// use throng::api::{Created, Json, New, Patch, PatchError, Validate, Writable};
+/// use throng::api::schemars::{self, JsonSchema};
 /// use throng::records::{Id, Record, Records, methods};
 /// use throng::web::{HttpError, axum::extract::{Path, State}};
 ///
-/// #[derive(Clone, PartialEq, Serialize, Deserialize, Record)]
+/// #[derive(Clone, PartialEq, Serialize, Deserialize, JsonSchema, Record)]
 /// #[record("notes")]
 /// struct Note {
 ///     #[record(on_delete = delete)]
@@ -157,7 +158,7 @@ impl<T: Writable, S: Sync> FromRequest<S> for Patch<T> {
     }
 }
 
-impl<T: Writable + JsonSchema> JsonSchema for Patch<T> {
+impl<T: Writable> JsonSchema for Patch<T> {
     fn schema_name() -> Cow<'static, str> {
         format!("{}Patch", T::schema_name()).into()
     }

@@ -1,5 +1,6 @@
 //! `Json`: the body of a request or a response (X2, X4).
 
+mod buffered;
 mod error;
 mod other_types;
 mod query;
@@ -8,6 +9,7 @@ mod writer;
 
 use std::ops::Deref;
 
+use schemars::JsonSchema;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
 use throng_live::{FormErrors, Validate};
@@ -24,6 +26,7 @@ use throng_web::{
 
 pub use self::query::Query;
 pub(crate) use self::{
+    buffered::Buffered,
     error::ReadError,
     reader::{Members, Reader, Source},
 };
@@ -76,7 +79,7 @@ impl<T> Deref for Json<T> {
     }
 }
 
-impl<T: DeserializeOwned + Validate, S: Sync> FromRequest<S> for Json<T> {
+impl<T: DeserializeOwned + JsonSchema + Validate, S: Sync> FromRequest<S> for Json<T> {
     type Rejection = HttpError;
 
     /// # Cancel safety
@@ -84,8 +87,7 @@ impl<T: DeserializeOwned + Validate, S: Sync> FromRequest<S> for Json<T> {
     /// Dropping the future drops the request.
     async fn from_request(request: Request, _: &S) -> Result<Json<T>, HttpError> {
         let body = read_body(request).await?;
-        let value =
-            T::deserialize(Reader::new(body.get(), Source::Request)).map_err(ReadError::into_errors)?;
+        let value = Reader::new(body.get(), Source::Request).read::<T>().map_err(ReadError::into_errors)?;
         FormErrors::of(&value)?;
         Ok(Json(value))
     }

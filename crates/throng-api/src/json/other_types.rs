@@ -16,18 +16,39 @@ pub(super) fn check(type_name: &str, text: &str) -> Result<(), ReadError> {
         || text.split_once(['T', 't', ' ']).is_some_and(|(_, time)| time.contains(['+', '-', '[']));
     let is_civil =
         |name| type_name.starts_with("jiff") && type_name.contains("::civil::") && type_name.ends_with(name);
-    let refusal = if is_decimal(type_name) && !is_plain_number(text) {
-        "Expected a decimal number, such as \"19.90\"."
-    } else if type_name == DECIMALS[0] && significant_digits(text) > DECIMAL_DIGITS_MAX {
-        "This number has too many digits."
-    } else if is_civil("::Date") && text.len() != "2030-01-02".len() {
-        "Expected a date without a time, such as \"2030-01-02\"."
+    if type_name == DECIMALS[0] {
+        check_short_decimal(text)
+    } else if is_decimal(type_name) {
+        check_decimal(text)
+    } else if is_civil("::Date") {
+        check_date(text)
     } else if is_civil("::DateTime") && has_offset() {
-        "Expected a local time without an offset, such as \"2030-01-02T03:04:05\"."
+        Err(ReadError::new("Expected a local time without an offset, such as \"2030-01-02T03:04:05\"."))
     } else {
-        return Ok(());
-    };
-    Err(ReadError::new(refusal))
+        Ok(())
+    }
+}
+
+pub(super) fn check_date(text: &str) -> Result<(), ReadError> {
+    if text.len() != "2030-01-02".len() {
+        return Err(ReadError::new("Expected a date without a time, such as \"2030-01-02\"."));
+    }
+    Ok(())
+}
+
+pub(super) fn check_short_decimal(text: &str) -> Result<(), ReadError> {
+    check_decimal(text)?;
+    if significant_digits(text) > DECIMAL_DIGITS_MAX {
+        return Err(ReadError::new("This number has too many digits."));
+    }
+    Ok(())
+}
+
+fn check_decimal(text: &str) -> Result<(), ReadError> {
+    if !is_plain_number(text) {
+        return Err(ReadError::new("Expected a decimal number, such as \"19.90\"."));
+    }
+    Ok(())
 }
 
 fn is_plain_number(text: &str) -> bool {

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, ops::Deref};
 
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use throng_web::{
@@ -41,7 +42,7 @@ impl<T> Deref for Query<T> {
     }
 }
 
-impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
+impl<T: DeserializeOwned + JsonSchema, S: Sync> FromRequestParts<S> for Query<T> {
     type Rejection = HttpError;
 
     /// # Cancel safety
@@ -49,7 +50,7 @@ impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
     /// It never waits.
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Query<T>, HttpError> {
         let json = to_json(parts.uri.query().unwrap_or_default());
-        Ok(Query(T::deserialize(Reader::new(&json, Source::Query)).map_err(ReadError::into_errors)?))
+        Ok(Query(Reader::new(&json, Source::Query).read().map_err(ReadError::into_errors)?))
     }
 }
 

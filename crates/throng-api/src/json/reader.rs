@@ -5,16 +5,17 @@
 
 use std::{any::type_name, fmt, str::FromStr};
 
+use schemars::JsonSchema;
 use serde::{
     Deserialize,
     de::{
-        self, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess, SeqAccess, Visitor,
-        value::MapAccessDeserializer,
+        self, DeserializeOwned, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess, SeqAccess,
+        Visitor, value::MapAccessDeserializer,
     },
 };
 use serde_json::value::RawValue;
 
-use super::{ReadError, SAFE_INTEGER_MAX, other_types};
+use super::{Buffered, ReadError, SAFE_INTEGER_MAX, other_types};
 
 type Result<T> = std::result::Result<T, ReadError>;
 
@@ -37,6 +38,7 @@ pub(crate) struct Reader<'a> {
     source: Source,
     /// The stored value that it replaces. A struct takes its missing fields from there.
     earlier: Option<&'a str>,
+    buffered: Option<&'a Buffered>,
 }
 
 /// The members of an object, in their order.
@@ -57,7 +59,20 @@ impl Source {
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(json: &'a str, source: Source) -> Reader<'a> {
-        Reader { json, source, earlier: None }
+        Reader { json, source, earlier: None, buffered: None }
+    }
+
+    /// Reads a whole request.
+    pub(super) fn read<T: DeserializeOwned + JsonSchema>(self) -> Result<T> {
+        let buffered = Buffered::default();
+        let value = T::deserialize(self.noting(&buffered));
+        buffered.check::<T>(self)?;
+        value
+    }
+
+    /// Notes the values that serde buffers.
+    pub(crate) fn noting(self, buffered: &'a Buffered) -> Reader<'a> {
+        Reader { buffered: Some(buffered), ..self }
     }
 
     pub(crate) fn replacing(self, earlier: Option<&'a str>) -> Reader<'a> {
@@ -71,10 +86,19 @@ impl<'a> Reader<'a> {
     pub(crate) fn members(self) -> Result<Vec<(String, Reader<'a>)>> {
         let Pairs(pairs) =
             serde_json::from_str(self.json).map_err(|_| ReadError::new("Expected an object."))?;
-        Ok(pairs.into_iter().map(|(key, value)| (key, Reader::new(value.get(), self.source))).collect())
+        Ok(pairs.into_iter().map(|(key, value)| (key, self.child(value))).collect())
     }
 
-    fn text(self) -> Result<String> {
+    pub(super) fn items(self) -> Result<Vec<Reader<'a>>> {
+        let items: Vec<&RawValue> = serde_json::from_str(self.json).map_err(ReadError::new)?;
+        Ok(items.into_iter().map(|item| self.child(item)).collect())
+    }
+
+    fn child(self, value: &'a RawValue) -> Reader<'a> {
+        Reader { json: value.get(), earlier: None, ..self }
+    }
+
+    pub(super) fn text(self) -> Result<String> {
         serde_json::from_str(self.json).map_err(|_| ReadError::new("This text is no valid Unicode."))
     }
 
@@ -151,8 +175,7 @@ impl<'a> Reader<'a> {
     }
 
     fn visit_items<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        let items: Vec<&RawValue> = serde_json::from_str(self.json).map_err(ReadError::new)?;
-        let mut items = Items { rest: items.into_iter().enumerate(), source: self.source };
+        let mut items = Items { rest: self.items()?.into_iter().enumerate() };
         let value = visitor.visit_seq(&mut items)?;
         if items.rest.len() > 0 {
             return Err(ReadError::new("This list has too many items."));
@@ -190,6 +213,9 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
+        if let Some(buffered) = self.buffered {
+            buffered.note::<V::Value>(self.json);
+        }
         match self.json.bytes().next() {
             Some(b'{') => self.deserialize_map(visitor),
             Some(b'[') => self.visit_items(visitor),
@@ -293,8 +319,7 @@ impl<'de> MapAccess<'de> for Members<'_> {
 }
 
 struct Items<'a> {
-    rest: std::iter::Enumerate<std::vec::IntoIter<&'a RawValue>>,
-    source: Source,
+    rest: std::iter::Enumerate<std::vec::IntoIter<Reader<'a>>>,
 }
 
 impl<'de> SeqAccess<'de> for Items<'_> {
@@ -302,8 +327,7 @@ impl<'de> SeqAccess<'de> for Items<'_> {
 
     fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>> {
         let Some((index, item)) = self.rest.next() else { return Ok(None) };
-        let value = seed.deserialize(Reader::new(item.get(), self.source));
-        value.map(Some).map_err(|error| error.within(&index.to_string()))
+        seed.deserialize(item).map(Some).map_err(|error| error.within(&index.to_string()))
     }
 }
 

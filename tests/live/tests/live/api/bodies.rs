@@ -34,6 +34,39 @@ struct Order {
     #[schemars(with = "Option<String>")]
     at: Option<jiff::civil::DateTime>,
     extra: Value,
+    delivery: Option<Delivery>,
+    parcel: Option<Parcel>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct Parcel {
+    #[serde(alias = "name")]
+    label: Option<String>,
+    #[serde(flatten)]
+    gift: Option<Gift>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "by")]
+enum Delivery {
+    Post {
+        #[schemars(with = "Option<formats::Date>")]
+        on: Option<jiff::civil::Date>,
+    },
+    Courier(Courier),
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct Courier {
+    #[schemars(with = "Option<formats::Decimal>")]
+    tip: Option<Decimal>,
+    #[serde(default)]
+    stops: Vec<Line>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct Gift {
+    ribbons: u8,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -86,6 +119,14 @@ async fn x2_an_invalid_value_gets_422_with_the_name_of_its_field() {
         (r#"{ "day": "2030-01-02T23:00:00-05:00" }"#, "day", "without a time"),
         (r#"{ "day": "2030-02-30" }"#, "day", "day"),
         (r#"{ "at": "2030-01-02T03:04:05+02:00" }"#, "at", "without an offset"),
+        (r#"{ "delivery": { "by": "Post", "om": "2030-01-02" } }"#, "delivery[om]", "no such field"),
+        (r#"{ "delivery": { "by": "Post", "tip": "1" } }"#, "delivery[tip]", "no such field"),
+        (r#"{ "delivery": { "by": "Post", "on": "2030-01-02T23:00" } }"#, "delivery[on]", "without a time"),
+        (r#"{ "delivery": { "by": "Courier", "tip": "1_0" } }"#, "delivery[tip]", "decimal"),
+        (r#"{ "delivery": { "by": "Courier", "stops": [{ "n": 1 }] } }"#, "delivery[stops][0][n]", "no such"),
+        (r#"{ "delivery": { "by": "Ship" } }"#, "delivery[by]", "Post, Courier"),
+        (r#"{ "parcel": { "ribons": 1 } }"#, "parcel[ribons]", "no such field"),
+        (r#"{ "parcel": { "ribbons": "two" } }"#, "parcel[ribbons]", "integer"),
     ] {
         let (status, problem) = send(&browser, "POST /", body).await;
         assert_eq!((status, &problem["code"]), (422, &json!("invalid")), "{body}");
@@ -97,6 +138,16 @@ async fn x2_an_invalid_value_gets_422_with_the_name_of_its_field() {
     let problem =
         browser.post("/", json!({ "note": "Hello", "lines": [{ "count": 0 }] })).await.assert_status(422);
     assert_eq!(problem["errors"], json!({ "note": "Be brief.", "lines[0][count]": "Order one." }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn x2_valid_values_pass_under_flatten_and_tag() {
+    let browser = start().await.browser();
+    let delivery = json!({ "by": "Courier", "tip": "1.50", "stops": [{ "count": 2 }] });
+    let order = json!({ "delivery": delivery, "parcel": { "name": "Tea", "ribbons": 3 } });
+    let echo = browser.post("/", order).await.assert_status(200);
+    assert_eq!(echo["delivery"], delivery);
+    assert_eq!(echo["parcel"], json!({ "label": "Tea", "ribbons": 3 }));
 }
 
 #[tokio::test(start_paused = true)]
