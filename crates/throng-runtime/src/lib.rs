@@ -16,7 +16,7 @@
 // address/        pids, names, calls and replies
 // application/    starts and stops a program's supervision trees; signals of the operating system
 // mailbox/        carries a typed message to its receiver: envelope, lock-free queue, bounds, inbox
-// observe/        telemetry, status tables, readiness, crash reports, `sys`, process information
+// observe/        telemetry, status tables, readiness, crash reports, `sys`, process information, stacks
 // process/        the life of a process: spawning, signals, links, monitors, its end
 // process_table/  a slot for each process: identity, mailbox, state, links
 // registry/       finds processes by name or key
@@ -116,12 +116,16 @@ pub use crate::{
 /// Utilities for Throng's own crates. Not public API: they may change in any release.
 #[doc(hidden)]
 pub mod __private {
+    #[cfg(feature = "stacks")]
+    pub use crate::observe::stacks;
     pub use crate::{
         __planted as planted,
         defaults::{has_new_defaults, warn_of_earlier_default},
         observe::{
+            memory_gauge::MemoryGauge,
+            nested_executor::{poll_nested, until_probed},
             panics::{catch, contain},
-            report::{LogLimit, warn_limited},
+            report::{LogLimit, warn_limited, warn_limited_with_place},
         },
         server::{
             callback::{run_as_message, run_in_server},

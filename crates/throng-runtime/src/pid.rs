@@ -23,6 +23,13 @@ impl ProcessId {
         }
     }
 
+    /// The reverse of [`to_bits`](Self::to_bits). The process may never have existed.
+    #[inline]
+    pub(crate) fn from_bits(bits: u64) -> Option<Self> {
+        let generation = NonZero::new((bits >> 32) as Generation)?;
+        Some(Self { index: bits as u32, generation })
+    }
+
     pub(crate) const fn index(self) -> u32 {
         self.index
     }

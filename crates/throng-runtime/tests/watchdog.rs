@@ -65,6 +65,17 @@ async fn p38_a_process_that_blocks_its_worker_is_identified_in_a_warning() {
     }
 }
 
+#[cfg(all(feature = "stacks", target_os = "linux", target_arch = "x86_64"))]
+#[tokio::test(flavor = "multi_thread")]
+async fn y7_the_warning_of_a_blocked_worker_names_the_function() {
+    async fn doze(log: Log) {
+        while log.lines_with("place=\"watchdog::").iter().all(|line| !line.contains("::doze\"")) {
+            thread::sleep(std::time::Duration::from_millis(100));
+        }
+    }
+    Node::new("test").task(doze(Log::global())).await.unwrap();
+}
+
 async fn innocent(rounds: u32) {
     for _ in 0..rounds {
         black_box((0..20_000_u64).map(black_box).sum::<u64>());

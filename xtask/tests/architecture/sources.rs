@@ -2,11 +2,12 @@
 
 use crate::repository::{Text, assert_none, texts};
 
-/// The modules that own memory, with what they hold: the allocator, the mailbox, and the erasure of types.
-const MAY_BE_UNSAFE: [&str; 4] = [
+/// The modules that own memory, and the one that reads stacks.
+const MAY_BE_UNSAFE: [&str; 5] = [
     "crates/throng-runtime/src/allocator",
     "crates/throng-runtime/src/mailbox/envelope",
     "crates/throng-runtime/src/mailbox/queue",
+    "crates/throng-runtime/src/observe/stacks/raw",
     "crates/throng-runtime/src/scheduler/cell",
 ];
 

@@ -162,6 +162,12 @@ impl BoundedQueue {
         self.dropped
     }
 
+    /// The names of the queued messages, oldest first.
+    #[cfg(feature = "stacks")]
+    pub(crate) fn message_names(&self) -> impl Iterator<Item = fn() -> &'static str> {
+        self.queued.iter().map(|queued| queued.envelope.name())
+    }
+
     pub(crate) fn into_remaining(self) -> Remaining {
         Remaining {
             queued: self.queued.into_iter().map(|queued| queued.envelope).collect(),

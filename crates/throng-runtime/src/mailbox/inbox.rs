@@ -520,6 +520,11 @@ impl Inbox {
             Err(_) => None,
             Ok(Signal::Shutdown(reason)) => self.on_shutdown(reason),
             Ok(Signal::Exit(signal)) => self.on_exit_signal(signal),
+            #[cfg(feature = "stacks")]
+            Ok(Signal::Probe(request)) => {
+                request.accept(self.slot, &mut self.queue);
+                None
+            }
             Ok(Signal::End(reason)) => {
                 self.flush_taken_count();
                 // Between two messages this is the one that was handled last.

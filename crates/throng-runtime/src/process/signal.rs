@@ -10,6 +10,9 @@ pub(crate) enum Signal {
     Shutdown(Exit),
     /// The runtime ends the process immediately, whether or not it traps exits.
     End(Exit),
+    /// A tool asks where the process waits. The process' code does not see it.
+    #[cfg(feature = "stacks")]
+    Probe(crate::observe::stacks::probe::ProbeRequest),
 }
 
 /// An exit signal.

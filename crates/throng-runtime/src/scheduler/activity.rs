@@ -34,7 +34,7 @@ impl Slice {
         Slice(2 * number + 2)
     }
 
-    pub(super) fn is_busy(self) -> bool {
+    pub(crate) fn is_busy(self) -> bool {
         self.0 & 1 == 1
     }
 
@@ -46,7 +46,7 @@ impl Slice {
 
 /// What a thread is doing.
 #[derive(Default)]
-pub(super) struct ThreadActivity {
+pub(crate) struct ThreadActivity {
     /// The number of its [`Slice`]: odd while it is busy.
     slice: AtomicU64,
     /// The process that it runs, or ran last; zero for none.
@@ -123,6 +123,12 @@ pub(crate) fn note_taken(taken: u8) {
     });
 }
 
+/// The message that the process on this thread handles. A signal handler may call it within a process.
+#[cfg(feature = "stacks")]
+pub(crate) fn current_message() -> Option<MessageName> {
+    CURRENT.try_with(|activity| activity.get()?.message_name()).ok().flatten()
+}
+
 /// The current slice of this thread, if it runs processes.
 pub(crate) fn current_slice() -> Option<Slice> {
     CURRENT.try_with(|activity| activity.get().map(|activity| activity.slice())).ok().flatten()
@@ -152,7 +158,7 @@ impl ThreadActivity {
         self.thread.get()?.usage()
     }
 
-    pub(super) fn slice(&self) -> Slice {
+    pub(crate) fn slice(&self) -> Slice {
         Slice(self.slice.load(Ordering::Acquire))
     }
 
@@ -182,7 +188,7 @@ impl ThreadActivity {
     }
 
     /// The process that it runs or ran last, if any.
-    pub(super) fn process(&self) -> Option<ProcessId> {
+    pub(crate) fn process(&self) -> Option<ProcessId> {
         process(self.process.load(Ordering::Relaxed))
     }
 
@@ -191,13 +197,23 @@ impl ThreadActivity {
     }
 
     /// The message that its process handles, if that is a server.
-    pub(super) fn message(&self) -> Option<&'static str> {
-        self.message.load().map(|name| name())
+    pub(crate) fn message(&self) -> Option<&'static str> {
+        self.message_name().map(|name| name())
+    }
+
+    pub(crate) fn message_name(&self) -> Option<MessageName> {
+        self.message.load()
+    }
+
+    /// The thread's id in the operating system.
+    #[cfg(all(feature = "stacks", target_os = "linux", target_arch = "x86_64", not(miri)))]
+    pub(crate) fn system_id(&self) -> Option<i32> {
+        self.thread.get().map(|thread| thread.0.as_raw_pid())
     }
 }
 
 /// The threads that are busy now.
-pub(super) fn busy_threads() -> Vec<Arc<ThreadActivity>> {
+pub(crate) fn busy_threads() -> Vec<Arc<ThreadActivity>> {
     let mut busy = Vec::new();
     THREADS.lock().retain(|thread| {
         let thread = thread.upgrade();
@@ -218,7 +234,12 @@ pub(crate) fn taken_counts() -> HashMap<ProcessId, usize> {
 
 /// Whether a thread runs this process now.
 pub(crate) fn is_running(id: ProcessId) -> bool {
-    busy_threads().iter().any(|thread| thread.process() == Some(id))
+    thread_of(id).is_some()
+}
+
+/// The thread that runs this process now.
+pub(crate) fn thread_of(id: ProcessId) -> Option<Arc<ThreadActivity>> {
+    busy_threads().into_iter().find(|thread| thread.process() == Some(id))
 }
 
 /// The busy time of the process on this thread, as far as it was measured.

@@ -79,7 +79,7 @@ mod system {
 
     /// A thread of this program.
     #[derive(Clone, Copy, Debug)]
-    pub(crate) struct Thread(Pid);
+    pub(crate) struct Thread(pub(crate) Pid);
 
     impl Thread {
         pub(crate) fn current() -> Self {

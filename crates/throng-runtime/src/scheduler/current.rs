@@ -100,9 +100,7 @@ pub(super) fn take_busiest_receiver() -> (u32, u32) {
 /// The process that runs on this thread.
 #[inline]
 pub(crate) fn id() -> Option<ProcessId> {
-    let bits = CURRENT.try_with(|current| current.process.get()).ok()?;
-    let generation = (bits >> 32) as u32;
-    (generation != 0).then(|| ProcessId::new(bits as u32, generation))
+    ProcessId::from_bits(CURRENT.try_with(|current| current.process.get()).ok()?)
 }
 
 /// Whether this waker is the running process' own, and not one of a nested executor such as

@@ -11,8 +11,7 @@
 //! tells the time and can wait for an instant. The process layer sees nothing else of it. There are [two
 //! backends](Backend).
 //!
-//! `unsafe` lives in [`cell`], and in the mailbox's [`queue`](crate::mailbox) and `envelope`: nowhere else in
-//! the project.
+//! Its only `unsafe` code is in [`cell`].
 
 pub(crate) mod activity;
 mod backend;
@@ -38,6 +37,8 @@ pub(crate) use self::backend::Backend;
 #[cfg(throng_shuttle)]
 pub(crate) use self::backend::RUNNING;
 pub use self::{backend::blocking, threads::set_stack_size};
+#[cfg(feature = "stacks")]
+use crate::observe::stacks::probe;
 use crate::{pid::ProcessId, process_table};
 
 /// The future that runs a process.
@@ -51,8 +52,18 @@ pub(crate) enum Next {
     Continue(ProcessBody),
 }
 
-/// Polls a process until it waits or has ended.
+/// Polls a process until it waits or has ended, and once more if a tool has asked where it waits.
 fn poll(body: &mut ProcessBody, cx: &mut Context<'_>) -> Poll<()> {
+    let polled = poll_body(body, cx);
+    #[cfg(feature = "stacks")]
+    if polled.is_pending() && probe::is_requested() {
+        return probe::answer(cx.waker(), &mut |cx| poll_body(body, cx));
+    }
+    polled
+}
+
+#[inline]
+fn poll_body(body: &mut ProcessBody, cx: &mut Context<'_>) -> Poll<()> {
     loop {
         match ready!(body.as_mut().poll(cx)) {
             Next::Exited => return Poll::Ready(()),

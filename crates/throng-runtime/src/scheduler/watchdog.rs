@@ -64,6 +64,8 @@ fn look_after_threads() {
         for report in reports {
             report();
         }
+        #[cfg(feature = "stacks")]
+        crate::observe::stacks::release_idle_symbols();
         seen = activity::busy_threads().into_iter().map(|thread| look(thread, &mut seen)).collect();
     }
 }
@@ -92,8 +94,8 @@ fn look(thread: Arc<ThreadActivity>, seen: &mut [BusyThread]) -> BusyThread {
     let looks = looks.saturating_add(u32::from(is_kept));
     if let Some(process) = thread.process().filter(|_| is_kept && !thread.is_blocking_expected()) {
         match looks {
-            1 => report::blocked_worker(process, thread.message(), BOUND),
-            LOOKS_LONG => report::print_blocked_worker(process, thread.message(), BOUND * LOOKS_LONG),
+            1 => report::blocked_worker(process, &thread, BOUND),
+            LOOKS_LONG => report::print_blocked_worker(process, &thread, BOUND * LOOKS_LONG),
             _ => {}
         }
     }

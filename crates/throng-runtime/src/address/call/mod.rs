@@ -266,6 +266,8 @@ impl<R> Future for PendingReply<R> {
             Wait::Reply { waiting, waiter } => match Pin::new(&mut *waiting).poll(cx) {
                 Poll::Ready(outcome) => outcome,
                 Poll::Pending => {
+                    #[cfg(feature = "stacks")]
+                    crate::observe::stacks::probe::note_call(cx.waker(), &this.target, waiting.server);
                     let Some((after, alarm)) = &mut this.deadline else { return Poll::Pending };
                     ready!(alarm.poll_elapsed(cx));
                     let outcome = waiting.give_up().unwrap_or(Err(CallFailure::Timeout(*after)));

@@ -70,14 +70,17 @@ impl<R: Send + 'static> ReplyCell<R> {
         // Read before the message is sent: a kill that is seen here precedes the message in the mailbox.
         let is_late = process_table::slot(server).is_killed();
         let cell = Arc::new(Self { state: Mutex::new(ReplyState::Waiting(None)) });
-        (Waiting { cell: cell.clone(), over: false, is_late }, ReplyTo { cell: Some(cell), server })
+        (
+            Waiting { cell: cell.clone(), server: Some(server), over: false, is_late },
+            ReplyTo { cell: Some(cell), server },
+        )
     }
 
     /// Creates a cell and the end that waits for it.
     #[inline]
     pub(crate) fn with_waiter() -> (Arc<Self>, Waiting<R>) {
         let cell = Arc::new(Self { state: Mutex::new(ReplyState::Waiting(None)) });
-        (cell.clone(), Waiting { cell, over: false, is_late: false })
+        (cell.clone(), Waiting { cell, server: None, over: false, is_late: false })
     }
 
     /// Creates a cell that passes the outcome on.
@@ -159,6 +162,9 @@ impl<R: Send + 'static> Unanswered for ReplyCell<R> {
 /// The caller's end: resolves when the cell is settled. Dropping it gives up.
 pub(crate) struct Waiting<R> {
     cell: Arc<ReplyCell<R>>,
+    /// The process that has got the message.
+    #[cfg_attr(not(feature = "stacks"), expect(dead_code, reason = "only a probe reads it"))]
+    pub(super) server: Option<ProcessId>,
     over: bool,
     /// The server had been killed before the call, and never received the message.
     is_late: bool,

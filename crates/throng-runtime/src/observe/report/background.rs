@@ -1,4 +1,4 @@
-//! Writes crash reports with backtraces on background threads.
+//! Writes reports with backtraces on background threads.
 //!
 //! Resolving the symbols of a backtrace takes up to a second the first time. Callers, supervisors and other
 //! processes must not wait for it.
@@ -19,7 +19,6 @@ use tokio::{
 };
 use tracing::dispatcher;
 
-use super::CrashReport;
 use crate::timer;
 
 /// Maximum time that the end of a program waits for reports to be written.
@@ -52,21 +51,22 @@ pub(crate) fn wait_until_written() {
 }
 
 /// Writes a report by `write` on a background thread.
-pub(super) fn write(report: Arc<CrashReport>, write: fn(&CrashReport)) {
+pub(super) fn write(write: impl Fn() + Send + Sync + 'static) {
     if is_subscriber_of_thread() {
-        return write(&report);
+        return write();
     }
     let (end, ends) = mpsc::channel::<()>();
     let (tell, ended) = oneshot::channel::<()>();
-    let written = report.clone();
+    let write = Arc::new(write);
+    let write_there = write.clone();
     let counted = WritingCount::new();
     let writer = thread::Builder::new().name("throng-report".into()).spawn(move || {
         // Dropped at the end of the thread, also after a panic, to signal that the report is written.
         let _ends = (end, tell, counted);
-        write(&written);
+        write_there();
     });
     match (writer, Handle::try_current()) {
-        (Err(_), _) => write(&report),
+        (Err(_), _) => write(),
         // If the program ends because of this crash, its runtime ends first and drops this task, which waits
         // for the report.
         (Ok(_), Ok(runtime)) => drop(runtime.spawn(async move {
@@ -79,7 +79,7 @@ pub(super) fn write(report: Arc<CrashReport>, write: fn(&CrashReport)) {
 
 /// Whether this thread has its own `tracing` subscriber, as in tests. It would not receive what another
 /// thread logs.
-fn is_subscriber_of_thread() -> bool {
+pub(super) fn is_subscriber_of_thread() -> bool {
     // `tracing` offers no other way to tell a scoped subscriber from the global one.
     dispatcher::has_been_set()
         && dispatcher::get_default(|subscriber| format!("{subscriber:?}").contains("Scoped"))

@@ -16,6 +16,7 @@ mod background;
 mod backtrace;
 mod crash_report;
 mod limit;
+mod place;
 mod recent;
 mod truncate;
 
@@ -50,7 +51,7 @@ use crate::{
     node::Node,
     pid::ProcessId,
     process_table::{self, Origin},
-    scheduler::activity::{self, MessageName},
+    scheduler::activity::{self, MessageName, ThreadActivity},
     sync::Mutex,
     util::log,
 };
@@ -83,7 +84,7 @@ fn report_crash(process: ProcessId, during: Option<&'static str>, reason: &Exit)
         let gone = LATEST.lock().add(report_kind, report.clone());
         drop(gone);
         match &report.trace {
-            Some(_) => background::write(report, log_crash),
+            Some(_) => background::write(move || log_crash(&report)),
             None => log_crash(&report),
         }
     }
@@ -158,17 +159,21 @@ impl CrashReport {
     }
 }
 
-/// Reports a process that blocks its worker thread, with the message it handles and the minimum time.
-pub(crate) fn blocked_worker(process: ProcessId, message: Option<&str>, bound: Duration) {
+/// Reports a process that blocks its worker thread, with its message, its place and the minimum time.
+pub(crate) fn blocked_worker(process: ProcessId, thread: &ThreadActivity, bound: Duration) {
     let work = type_name(process);
+    let message = thread.message();
     if let Some(left_out) = admit(ReportKind::of(("keeps its worker", work, message))) {
         let (label, left_out) = (introspect::label(process), some_if_any(left_out));
         let label = label.as_deref();
+        let place =
+            if tracing::dispatcher::has_been_set() { place::of_thread(thread, process) } else { None };
         log::warn!(target: "throng_runtime::report",
             %process,
             label,
             work,
             handling = message,
+            place,
             ?bound,
             left_out,
             "a process has blocked its worker thread without reaching an await point; move blocking code \
@@ -179,12 +184,17 @@ pub(crate) fn blocked_worker(process: ProcessId, message: Option<&str>, bound: D
 }
 
 /// Prints the report of [`blocked_worker`] if there is no subscriber.
-pub(crate) fn print_blocked_worker(process: ProcessId, message: Option<&str>, bound: Duration) {
+pub(crate) fn print_blocked_worker(process: ProcessId, thread: &ThreadActivity, bound: Duration) {
+    if tracing::dispatcher::has_been_set() {
+        return;
+    }
     let label = introspect::label(process).map(|label| format!(" {label:?}")).unwrap_or_default();
     let work = type_name(process);
-    let message = message.map(|message| format!(", handling {message},")).unwrap_or_default();
-    let what =
-        format!("has blocked its worker thread for {bound:?}{message} without reaching an await point");
+    let message = thread.message().map(|message| format!(", handling {message},")).unwrap_or_default();
+    let place = place::of_thread(thread, process).map(|place| format!(", in {place}")).unwrap_or_default();
+    let what = format!(
+        "has blocked its worker thread for {bound:?}{message} without reaching an await point{place}"
+    );
     print_unless_subscribed(&format_args!(
         "process {process}{label} ({work}) {what}; move blocking code to spawn_blocking, or in a job to \
          JobCtx::blocking"
@@ -231,10 +241,25 @@ pub(crate) fn type_name(process: ProcessId) -> &'static str {
 /// share a rate limit.
 pub fn warn_limited(subject: &str, problem: &str, detail: &dyn Display) {
     if let Some(left_out) = admit(ReportKind::of((subject, problem))) {
-        let detail = text(&detail);
-        log::warn!(target: "throng_runtime::report", subject, detail, left_out, "{problem}");
-        print_unless_subscribed(&format_args!("{subject:?}: {problem}: {detail:?}"));
+        log_warning(subject, problem, &text(&detail), None, left_out);
     }
+}
+
+/// As [`warn_limited`], and adds where a process is. Another thread waits for that, and then logs.
+pub fn warn_limited_with_place(subject: &str, problem: &str, detail: &dyn Display, process: ProcessId) {
+    let Some(left_out) = admit(ReportKind::of((subject, problem))) else { return };
+    let detail = text(&detail);
+    if !place::is_wanted_of(process) || background::is_subscriber_of_thread() {
+        return log_warning(subject, problem, &detail, None, left_out);
+    }
+    let (subject, problem) = (subject.to_owned(), problem.to_owned());
+    background::write(move || log_warning(&subject, &problem, &detail, place::of_process(process), left_out));
+}
+
+fn log_warning(subject: &str, problem: &str, detail: &str, place: Option<String>, left_out: u64) {
+    log::warn!(target: "throng_runtime::report", subject, detail, place, left_out, "{problem}");
+    let place = place.map(|place| format!(", in {place}")).unwrap_or_default();
+    print_unless_subscribed(&format_args!("{subject:?}: {problem}: {detail:?}{place}"));
 }
 
 /// Prints a report to standard error if there is no `tracing` subscriber.
