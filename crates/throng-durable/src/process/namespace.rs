@@ -73,7 +73,7 @@ pub(crate) struct Namespace {
     pub(crate) clock: NodeClock,
     pub(crate) server: ServerType,
     pub(crate) settings: RwLock<Settings>,
-    pub(crate) directory: Directory,
+    pub(crate) directory: Arc<Directory>,
     pub(crate) storage: &'static dyn KeyStorage,
     /// It is set if the `Durable` is distributed.
     pub(crate) hosts: OnceLock<Box<dyn OtherHosts>>,
@@ -157,19 +157,20 @@ impl Namespace {
         storage: &'static dyn KeyStorage,
         extensions: Vec<Extension>,
     ) -> Namespace {
+        let directory = Arc::default();
         Namespace {
             name: name.into(),
             store: store.clone(),
             clock: store.node().clock(),
             server,
             settings: RwLock::default(),
-            directory: Directory::default(),
             storage,
             hosts: OnceLock::new(),
             memory: Arc::default(),
             notices: Notices::new(store, name),
             statistics: Statistics::default(),
-            tracer: Arc::new(Tracer::new(name, store)),
+            tracer: Arc::new(Tracer::new(name, store, &directory)),
+            directory,
             incarnation: ascending_id(),
             numbers: AtomicU64::new(1),
             delivery_reports: Mutex::default(),

@@ -3,10 +3,11 @@
 //! The job's record names the attempt whose journal is current. The journal of a job that has ended, or has
 //! moved to another worker, stays until it is evicted.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
 use throng_durable::__private::store_local;
+use throng_runtime::__private::MemoryGauge;
 
 use super::journal::Journal;
 use crate::{attempt::Attempt, format::WorkerId};
@@ -24,6 +25,7 @@ struct Cache {
     journals: BTreeMap<AttemptId, (u64, Box<Journal>)>,
     by_age: BTreeMap<u64, AttemptId>,
     bytes: usize,
+    gauge: Option<Arc<MemoryGauge>>,
 }
 
 /// Keeps the journal of an attempt that has suspended, unless it is small.
@@ -36,7 +38,14 @@ pub(super) fn keep(attempt: &Attempt, mut journal: Journal) {
     journal.received.backlogs.clear();
 
     let id = (attempt.job.queue.clone(), attempt.grant.worker, attempt.grant.number);
-    store_local::<Mutex<Cache>>(&attempt.session.store).lock().insert(id, journal);
+    let store = &attempt.session.store;
+    let cache = store_local::<Mutex<Cache>>(store);
+    let mut cache = cache.lock();
+    cache
+        .gauge
+        .get_or_insert_with(|| MemoryGauge::new("workflow journals", store.location(), CACHE_BYTES_MAX));
+    cache.insert(id, journal);
+    drop(cache);
     attempt.findings.lock().is_cached = true;
 }
 
@@ -61,12 +70,20 @@ impl Cache {
         {
             self.remove(&oldest);
         }
+        self.update_gauge();
     }
 
     fn remove(&mut self, id: &AttemptId) -> Option<Box<Journal>> {
         let (age, journal) = self.journals.remove(id)?;
         self.by_age.remove(&age);
         self.bytes -= journal.memory_bytes();
+        self.update_gauge();
         Some(journal)
+    }
+
+    fn update_gauge(&self) {
+        if let Some(gauge) = &self.gauge {
+            gauge.set(self.bytes);
+        }
     }
 }

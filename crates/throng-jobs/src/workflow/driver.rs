@@ -14,7 +14,7 @@ use std::{
 
 use futures_util::{FutureExt, future::BoxFuture, task::AtomicWaker};
 use throng_durable::__private::Blob;
-use throng_runtime::__private::{planted, warn_limited, warn_of_earlier_default};
+use throng_runtime::__private::{planted, poll_nested, until_probed, warn_limited, warn_of_earlier_default};
 use tokio::{
     task::yield_now,
     time::{Instant, sleep},
@@ -182,7 +182,7 @@ impl Driver<'_> {
         let waker = Waker::from(self.woken.clone());
         loop {
             self.woken.is_set.store(false, SeqCst);
-            if let Poll::Ready(outcome) = function.as_mut().poll(&mut Context::from_waker(&waker)) {
+            if let Poll::Ready(outcome) = poll_nested(&waker, |cx| function.as_mut().poll(cx)) {
                 return Some(outcome);
             }
             if !self.has_yielded().await {
@@ -296,6 +296,7 @@ impl Driver<'_> {
             done = operation => return self.accept(done),
             () = self.ctx.attempt.notice.notified() => self.has_notice = true,
             () = self.woken.until_set() => {}
+            () = until_probed() => {}
             () = sleep(pause) => {}
         }
         true

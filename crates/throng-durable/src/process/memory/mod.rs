@@ -13,7 +13,10 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use throng_runtime::{__private::node_local, Backoff, Node};
+use throng_runtime::{
+    __private::{MemoryGauge, node_local},
+    Backoff, Node,
+};
 use tokio::time::{Instant, sleep};
 
 use super::{gate::OutputGate, namespace::Namespace};
@@ -39,6 +42,7 @@ struct Ledger {
     bytes: usize,
     bytes_max: usize,
     has_evictor: bool,
+    gauge: Option<Arc<MemoryGauge>>,
 }
 
 /// The share of one process in a budget, until it is dropped.
@@ -53,12 +57,14 @@ pub(crate) struct Evictor(Arc<MemoryBudget>);
 
 impl MemoryCharge {
     pub(crate) fn new(namespace: &Namespace, gate: Weak<OutputGate>) -> MemoryCharge {
-        let (budget, bytes_max) = match namespace.options().memory_bytes_max {
-            Some(bytes_max) => (namespace.memory.clone(), bytes_max),
-            None => (node_local::<MemoryBudget>(namespace.node()), *machine::MEMORY_BYTES / MACHINE_SHARE),
+        let node = namespace.node();
+        let (budget, name, bytes_max) = match namespace.options().memory_bytes_max {
+            Some(bytes_max) => (namespace.memory.clone(), &*namespace.name, bytes_max),
+            None => (node_local::<MemoryBudget>(node), node.name(), *machine::MEMORY_BYTES / MACHINE_SHARE),
         };
         let mut ledger = budget.0.lock();
         ledger.bytes_max = bytes_max;
+        ledger.gauge.get_or_insert_with(|| MemoryGauge::new("durable processes", name, bytes_max));
         ledger.last_number += 1;
         let number = ledger.last_number;
         ledger.processes.insert(number, gate);
@@ -75,6 +81,7 @@ impl MemoryCharge {
         }
         let mut ledger = self.budget.0.lock();
         ledger.bytes = ledger.bytes - mem::replace(&mut self.bytes, bytes) + bytes;
+        ledger.update_gauge();
         let needs_evictor = ledger.bytes > ledger.bytes_max && !mem::replace(&mut ledger.has_evictor, true);
         needs_evictor.then(|| Evictor(self.budget.clone()))
     }
@@ -89,6 +96,15 @@ impl Drop for MemoryCharge {
         let mut ledger = self.budget.0.lock();
         ledger.bytes -= self.bytes;
         ledger.processes.remove(&self.number);
+        ledger.update_gauge();
+    }
+}
+
+impl Ledger {
+    fn update_gauge(&self) {
+        if let Some(gauge) = &self.gauge {
+            gauge.set(self.bytes);
+        }
     }
 }
 

@@ -19,7 +19,10 @@ use self::{
     report::{Ending, Reporter, Side},
     step::CallTrace,
 };
-use super::request::{Call, CallOutcome, Caller};
+use super::{
+    directory::Directory,
+    request::{Call, CallOutcome, Caller},
+};
 use crate::store::{Store, StoreError};
 
 /// How often the tracer looks whether the store has a leader, while calls are recorded.
@@ -57,8 +60,12 @@ struct OpenTrace {
 }
 
 impl Tracer {
-    pub(crate) fn new(name: &str, store: &Store) -> Tracer {
-        Tracer { reporter: Reporter::new(name, store), state: Mutex::default(), wake: Notify::new() }
+    pub(crate) fn new(name: &str, store: &Store, directory: &Arc<Directory>) -> Tracer {
+        Tracer {
+            reporter: Reporter::new(name, store, directory),
+            state: Mutex::default(),
+            wake: Notify::new(),
+        }
     }
 
     /// Follows a call of this node until its answer.

@@ -1,18 +1,25 @@
 //! Reports the trace of a call as spans and as a line of the log.
 
-use std::{fmt::Write, sync::Arc};
+use std::{
+    fmt::Write,
+    sync::{Arc, Weak},
+};
 
 use throng_codec::key::text;
 use throng_runtime::{
-    __private::{contain, warn_limited},
-    NodeClock,
+    __private::{contain, warn_limited, warn_limited_with_place},
+    NodeClock, ProcessId,
     telemetry::{Span, SpanDetails, TraceContext},
 };
 use tokio::time::Instant;
 use tracing::Level;
 
 use super::step::{CallTrace, Recording, Step};
-use crate::{process::request::SYNC_NAME, spans, store::Store};
+use crate::{
+    process::{directory::Directory, request::SYNC_NAME},
+    spans,
+    store::Store,
+};
 
 const LOG_TARGET: &str = "throng_durable::call";
 
@@ -35,15 +42,17 @@ pub(super) enum Ending {
 pub(super) struct Reporter {
     name: Arc<str>,
     store: Store,
+    directory: Weak<Directory>,
     clock: NodeClock,
     is_replicated: bool,
 }
 
 impl Reporter {
-    pub(super) fn new(name: &str, store: &Store) -> Reporter {
+    pub(super) fn new(name: &str, store: &Store, directory: &Arc<Directory>) -> Reporter {
         Reporter {
             name: name.into(),
             store: store.clone(),
+            directory: Arc::downgrade(directory),
             clock: store.node().clock(),
             is_replicated: store.replication().is_some(),
         }
@@ -100,7 +109,18 @@ impl Reporter {
         if let Some(node) = remote_node {
             let _ = write!(detail, "; see the log of node {node}");
         }
-        warn_limited(&self.name, &problem, &detail);
+        match self.delaying_process(trace, step) {
+            Some(process) => warn_limited_with_place(&self.name, &problem, &detail, process),
+            None => warn_limited(&self.name, &problem, &detail),
+        }
+    }
+
+    /// The key's process, if the call waits for its code.
+    fn delaying_process(&self, trace: &CallTrace, step: Step) -> Option<ProcessId> {
+        if !matches!(step, Step::Queue | Step::Handler) {
+            return None;
+        }
+        self.directory.upgrade()?.find(&trace.key)?.process()
     }
 
     fn report_steps(&self, trace: &CallTrace, recording: &Recording, side: Side, ending: Ending, last: Step) {

@@ -20,7 +20,7 @@ use std::{
 
 use parking_lot::{Mutex, MutexGuard};
 use redb::{Database, Durability, ReadableDatabase, StorageBackend};
-use throng_runtime::telemetry::events::STORE_CHECKPOINTED;
+use throng_runtime::{__private::MemoryGauge, telemetry::events::STORE_CHECKPOINTED};
 
 use self::pace::{PAGE_BYTES, Pace};
 use super::{
@@ -54,6 +54,7 @@ struct State {
     /// The number of checkpoints that have begun.
     begun: u64,
     saves_position_early: bool,
+    gauge: Arc<MemoryGauge>,
 }
 
 #[derive(Debug)]
@@ -91,13 +92,16 @@ impl WriteBuffer {
         bytes_max: usize,
     ) -> Result<WriteBuffer, redb::Error> {
         let tables = ReadTables::open(&database.begin_read()?, ids)?;
+        let pace = Pace::new(bytes_max);
         let state = State {
             tables,
-            pace: Pace::new(bytes_max),
+            gauge: MemoryGauge::new("write buffer", &location, pace.bytes_max),
+            pace,
             running: None,
             begun: 0,
             saves_position_early: false,
         };
+        state.update_gauge();
         Ok(WriteBuffer {
             location,
             ids,
@@ -219,6 +223,7 @@ impl<'a> Buffered<'a> {
         let mut state = self.state();
         mem::swap(&mut state.tables.frozen, &mut rest);
         mem::swap(&mut state.tables.tree, &mut tree);
+        state.update_gauge();
         let ended = state.running.take_if(|_| is_last);
         drop(state);
         if let Some(Checkpoint { rows, parts, began }) = ended {
@@ -257,6 +262,14 @@ impl<'a> Buffered<'a> {
 impl Edit<'_> {
     /// Shows the changes to readers. The log must have them.
     pub fn publish(mut self) {
-        mem::swap(&mut self.state.lock().tables.active, &mut self.tables.active);
+        let mut state = self.state.lock();
+        mem::swap(&mut state.tables.active, &mut self.tables.active);
+        state.update_gauge();
+    }
+}
+
+impl State {
+    fn update_gauge(&self) {
+        self.gauge.set(self.tables.active.bytes + self.tables.frozen.bytes);
     }
 }

@@ -16,7 +16,10 @@ use redb::{
     StorageBackend, WriteTransaction,
 };
 use throng_durable::{__private::SimulatedFile, SimulatedDisk};
-use throng_runtime::{__private::catch, telemetry::events::STORE_LOG_SYNCED};
+use throng_runtime::{
+    __private::{MemoryGauge, catch},
+    telemetry::events::STORE_LOG_SYNCED,
+};
 
 use crate::{
     backend::{
@@ -67,6 +70,8 @@ pub struct Connection {
     /// `None` only while it closes.
     database: Option<Database>,
     pub(crate) cache_bytes_max: usize,
+    /// redb does not tell how much of its cache it uses.
+    _cache_gauge: Arc<MemoryGauge>,
     pub(crate) is_verified: bool,
     buffer: Option<WriteBuffer>,
     walk: Mutex<TreeWalk>,
@@ -187,8 +192,10 @@ impl StoreFile {
             .map_err(|error| self.explain(OpenStoreError::of_redb(path, error)))?;
         self.has_sync_failed.store(false, SeqCst);
         tracing::debug!(?path, ?later_commit, "opened a file of the store");
+        let location = path.parent().unwrap_or(path).display().to_string();
         Ok(Connection {
-            location: path.parent().unwrap_or(path).display().to_string().into(),
+            _cache_gauge: MemoryGauge::new("page cache", &location, cache_bytes_max),
+            location: location.into(),
             database: Some(database),
             cache_bytes_max,
             is_verified: verifies,
