@@ -109,8 +109,29 @@ pub(crate) enum Command {
         #[arg(long = "for", value_name = "TIME", value_parser = seconds, default_value = "10s")]
         seconds: u64,
     },
-    /// Profiles the node: which processes use the time, and for which messages.
+    /// Shows where a process is: the `.await`s at which it waits, or the functions that it runs.
+    ///
+    /// If it waits for a call, the command follows the callees, and reports a cycle. It also counts the types
+    /// of the waiting messages. It shows no values, and does not pause the node.
+    Stack {
+        /// The id or name of the process. A durable process is named by its key: 'carts[alice]'.
+        process: String,
+    },
+    /// Shows which processes and functions hold the heap, and what has grown since the previous look.
+    ///
+    /// It also lists caches, buffers and the longest mailboxes. The sizes of the heap are estimates, and need
+    /// `throng::Allocator`, as in a new project.
+    Memory {
+        /// Only the heap of these: the id or name of a process, a type, or the name of durable processes.
+        processes: Option<String>,
+        /// Looks twice, this time apart, at most an hour: 90, 90s, 10m or 1h.
+        #[arg(long = "for", value_name = "TIME", value_parser = seconds)]
+        seconds: Option<u64>,
+    },
+    /// Profiles the node: which processes use the time, for which messages, and in which functions.
     Flame {
+        /// Only these: the id or name of a process, a type, or the name of durable processes.
+        processes: Option<String>,
         /// Samples for this time, at most a minute.
         #[arg(long = "for", value_name = "TIME", value_parser = seconds, default_value = "5s")]
         seconds: u64,
@@ -261,7 +282,14 @@ impl Command {
             Command::Trace { process: id, max, seconds } => {
                 Request::Follow { process: process(id), events: *max, seconds: *seconds }
             }
-            Command::Flame { seconds, .. } => Request::Profile { seconds: *seconds },
+            Command::Stack { process: id } => Request::Stack { process: process(id) },
+            Command::Memory { processes, seconds } => {
+                Request::Memory { processes: processes.clone(), seconds: *seconds }
+            }
+            Command::Flame { processes: None, seconds, .. } => Request::Profile { seconds: *seconds },
+            Command::Flame { processes: Some(processes), seconds, .. } => {
+                Request::Functions { processes: processes.clone(), seconds: *seconds }
+            }
             Command::Kill { process: id } => Request::Kill { process: process(id) },
             Command::Breaker { change: None } => Request::Breakers,
             Command::Breaker { change: Some(change) } => change.request(),

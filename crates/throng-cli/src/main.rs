@@ -14,6 +14,7 @@ mod new;
 mod sanitize;
 mod secret;
 mod sql;
+mod stacks;
 mod store;
 mod target;
 mod text;
@@ -126,6 +127,11 @@ fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
         return Ok(top::run(client, socket)?);
     };
     let is_stream = matches!(request, Request::Follow { .. });
+    if let Command::Flame { seconds, .. } | Command::Memory { seconds: Some(seconds), .. } = &cli.command
+        && io::stderr().is_terminal()
+    {
+        eprintln!("sampling for {seconds} s");
+    }
     let mut reply = client.ask(&request).map_err(sanitize::error)?;
     let mut is_cut = false;
     let mut events = 0;
@@ -143,6 +149,7 @@ fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
         let shown = match (&sanitize::reply(&reply)?, &cli.command) {
             _ if cli.json => sanitize::json(&serde_json::to_string(&reply)?),
             (Reply::Profile(profile), Command::Flame { folded: true, .. }) => profile.folded.clone(),
+            (Reply::Functions(profile), Command::Flame { folded: true, .. }) => profile.folded.clone(),
             (Reply::Members(members), Command::Cluster { command: ClusterCommand::Nodes { text, page } }) => {
                 cluster::members(members, text.as_deref(), *page)
             }

@@ -16,6 +16,7 @@ pub(crate) fn reply(reply: &Reply) -> Result<Reply, serde_json::Error> {
     match (&mut clean, reply) {
         (Reply::State(clean), Reply::State(all)) => clean.state = printable_lines(&all.state),
         (Reply::Profile(clean), Reply::Profile(all)) => clean.folded = printable_lines(&all.folded),
+        (Reply::Functions(clean), Reply::Functions(all)) => clean.folded = printable_lines(&all.folded),
         _ => {}
     }
     Ok(clean)

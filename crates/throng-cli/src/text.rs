@@ -15,7 +15,7 @@ use throng_observer::{
     isolate_bidi, short_type, truncate, type_suffix,
 };
 
-use crate::sanitize;
+use crate::{sanitize, stacks};
 
 /// Terminal columns of a table cell; longer text is shortened. `--json` has all of it.
 const CELL_MAX: usize = 60;
@@ -55,7 +55,14 @@ pub(crate) fn reply(reply: &Reply) -> String {
         Reply::Processes(processes) => table(COLUMNS, processes.iter().map(row), &NUMBERS),
         Reply::Tree(tree) => self::tree(tree),
         Reply::Process(details) => self::details(details),
-        Reply::Profile(profile) => self::profile(profile),
+        Reply::Profile(profile) => match &profile.functions {
+            Some(Ok(functions)) => format!("{}\n{}", self::profile(profile), stacks::functions(functions)),
+            Some(Err(why)) => format!("{}\n{}\n", self::profile(profile), fit(LINE_MAX, why)),
+            None => self::profile(profile),
+        },
+        Reply::Functions(functions) => stacks::functions(functions),
+        Reply::Stack(chain) => stacks::chain(chain),
+        Reply::Memory(report) => stacks::memory(report),
         Reply::State(state) => {
             let server = state.server.as_deref().unwrap_or("not a server, so there is no state to show");
             let is_suspended = if state.is_suspended { " (suspended)" } else { "" };

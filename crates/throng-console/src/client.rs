@@ -66,12 +66,7 @@ impl Client {
     ///
     /// [`ClientError`].
     pub fn ask(&mut self, request: &Request) -> Result<Reply, ClientError> {
-        let wait = match request {
-            Request::Follow { seconds, .. } | Request::Profile { seconds } => {
-                RESPONSE_TIMEOUT.saturating_add(Duration::from_secs(*seconds))
-            }
-            _ => RESPONSE_TIMEOUT,
-        };
+        let wait = RESPONSE_TIMEOUT.saturating_add(Duration::from_secs(request.seconds().unwrap_or(0)));
         self.stream.get_ref().set_read_timeout(Some(wait))?;
         let mut line = serde_json::to_string(request)?;
         line.push('\n');

@@ -64,7 +64,7 @@ async fn answer(line: &str, stream: &mut BufReader<UnixStream>, handler: &Reques
         };
     }
     let is_drain = request == Request::Drain;
-    let takes_long = matches!(request, Request::Profile { .. });
+    let takes_long = request.seconds().is_some();
     let reply = tokio::select! {
         reply = handler.answer(request) => reply.unwrap_or_else(Reply::Refused),
         () = disconnected(stream), if takes_long => return Err(io::ErrorKind::BrokenPipe.into()),

@@ -1,9 +1,15 @@
 //! Answers the requests of a console's clients.
 
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::{
+    mem,
+    time::{Duration, Instant, UNIX_EPOCH},
+};
 
 use throng_observer::{
-    Branch, Observer, ProcessLoad, cluster::ClusterObserver, display_name, event_text, format, is_blank,
+    Branch, Observer, ProcessLoad,
+    cluster::ClusterObserver,
+    display_name, event_text, format, is_blank,
+    stacks::{FunctionProfile, MemoryReport, Selection},
     status_text,
 };
 use throng_runtime::{
@@ -28,6 +34,7 @@ use crate::{
 const PEERS_LISTED: usize = 50;
 
 const PROFILE_MAX: Duration = Duration::from_secs(60);
+const GROWTH_TIME_MAX: Duration = Duration::from_secs(3_600);
 
 const NOT_RUN: &str = "this program cannot be shut down from the console: its `main` has to end with `Node::run` or `Applications::run`";
 
@@ -94,9 +101,17 @@ impl RequestHandler {
                     is_suspended: status.suspended,
                 })
             }
-            Request::Profile { seconds } => {
-                let time = Duration::from_secs(seconds).min(PROFILE_MAX);
-                Reply::Profile(profile(&self.node.profile(time).await.map_err(|error| error.to_string())?))
+            Request::Profile { seconds } => Reply::Profile(self.profile(profile_time(seconds)).await?),
+            Request::Stack { process } => {
+                let chain = self.observer.stack(self.find(&process).await?).await;
+                Reply::Stack(chain.ok_or_else(|| without_stack(&process))?)
+            }
+            Request::Functions { processes, seconds } => {
+                let selection = self.select(&processes).await?;
+                Reply::Functions(self.observer.profile_functions(selection, profile_time(seconds)).await?)
+            }
+            Request::Memory { processes, seconds } => {
+                Reply::Memory(Box::new(self.memory(processes.as_deref(), seconds).await?))
             }
             Request::Kill { process } => {
                 self.node.exit(self.find(&process).await?, Exit::Kill);
@@ -159,6 +174,31 @@ impl RequestHandler {
         })
     }
 
+    async fn profile(&self, time: Duration) -> HandlerResult<ProfileInfo> {
+        let functions = self.observer.profile_functions(Selection::All, time);
+        let (messages, functions) = tokio::join!(self.node.profile(time), functions);
+        Ok(profile(&messages.map_err(|error| error.to_string())?, functions))
+    }
+
+    async fn memory(&self, processes: Option<&str>, seconds: Option<u64>) -> HandlerResult<MemoryReport> {
+        let selection = match processes {
+            Some(processes) => self.select(processes).await?,
+            None => Selection::All,
+        };
+        Ok(match seconds.map(Duration::from_secs) {
+            Some(time) => self.observer.memory_after(time.min(GROWTH_TIME_MAX), &selection).await,
+            None => self.observer.memory(&selection).await,
+        })
+    }
+
+    /// Finds a kind of process, or else one process.
+    async fn select(&self, processes: &str) -> HandlerResult<Selection> {
+        match self.observer.find_kind(processes).await {
+            Some(kind) => Ok(kind),
+            None => self.find(processes).await.map(Selection::Process),
+        }
+    }
+
     /// Finds a process by its id, or by a name that only one process has.
     async fn find(&self, process: &str) -> HandlerResult<ProcessId> {
         if let Some(id) = self.node.find_process(process) {
@@ -178,6 +218,9 @@ impl RequestHandler {
         });
         match found[..] {
             [ref info] => Ok(info.id),
+            [] if process.ends_with(']') => Err(format!(
+                "no process is named {process}; a durable process runs only while it is in use, and on one node"
+            )),
             [] => Err(format!("no process is named {process}; `throng ps` lists the busiest processes")),
             _ => Err(format!(
                 "{} processes are named {process}; use an id from `throng ps {process}`",
@@ -215,6 +258,14 @@ fn gone(process: &str) -> String {
     format!("process {process} not found: it has exited, and may have been restarted with a new id")
 }
 
+fn without_stack(process: &str) -> String {
+    format!("process {process} has no stack here: it has exited, or stands for a process of another node")
+}
+
+fn profile_time(seconds: u64) -> Duration {
+    Duration::from_secs(seconds).min(PROFILE_MAX)
+}
+
 fn measured(load: &ProcessLoad) -> ProcessSummary {
     ProcessSummary {
         growth_per_second: Some(load.growth_per_second),
@@ -241,14 +292,18 @@ fn ancestor(ancestor: &Ancestor) -> String {
     if ancestor.name.is_some() || has_label { ancestor.to_string() } else { ancestor.pid.to_string() }
 }
 
-fn profile(profile: &Profile) -> ProfileInfo {
+fn profile(profile: &Profile, mut functions: Result<FunctionProfile, String>) -> ProfileInfo {
     let work = profile.work.iter().map(|work| WorkInfo {
         runs: work.runs.to_owned(),
         label: work.label.as_deref().map(str::to_owned),
         message: work.message.map(str::to_owned),
         samples: work.samples,
     });
-    ProfileInfo { work: work.collect(), samples: profile.samples, folded: profile.to_string() }
+    let folded = match &mut functions {
+        Ok(functions) => mem::take(&mut functions.folded),
+        Err(_) => profile.to_string(),
+    };
+    ProfileInfo { work: work.collect(), samples: profile.samples, folded, functions: Some(functions) }
 }
 
 /// Changes all breakers of this name, and returns their new state.

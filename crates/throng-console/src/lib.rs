@@ -29,7 +29,7 @@
 //!
 //! # Cost
 //!
-//! None while no client is connected.
+//! None while no client is connected, except that `throng::Allocator` samples the heap.
 #![forbid(unsafe_code)]
 #![cfg(unix)]
 
@@ -45,7 +45,7 @@ mod protocol;
 mod renamed;
 mod store;
 
-pub use throng_observer::SortBy;
+pub use throng_observer::{SortBy, stacks};
 
 #[cfg(feature = "jobs")]
 pub use crate::jobs::{JobName, JobsRequest};

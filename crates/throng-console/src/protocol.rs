@@ -3,7 +3,11 @@
 use serde::{Deserialize, Serialize};
 #[cfg(feature = "jobs")]
 use throng_jobs::inspect::{ChangeCounts, JobDetails, JobPage, JobRef, QueueStatus, ScheduleStatus};
-use throng_observer::{SortBy, cluster::Member};
+use throng_observer::{
+    SortBy,
+    cluster::Member,
+    stacks::{CallChain, FunctionProfile, MemoryReport},
+};
 
 use crate::store::{
     BackupInfo, CountInfo, DurableProcessInfo, IndexInfo, LayoutReply, PageInfo, ProgressInfo,
@@ -101,6 +105,38 @@ pub enum Request {
     },
     /// The other nodes of the cluster. Replies with [`Reply::Members`].
     Members,
+    /// Where a process waits or computes, and the processes that it calls. Replies with [`Reply::Stack`].
+    Stack {
+        /// Its id or name.
+        process: String,
+    },
+    /// Samples the functions of some processes. Replies with [`Reply::Functions`] when the time is over.
+    Functions {
+        /// The id or name of a process, a type of processes, or the name of durable processes.
+        processes: String,
+        /// How long to sample, at most a minute.
+        seconds: u64,
+    },
+    /// What holds the program's memory. Replies with [`Reply::Memory`].
+    Memory {
+        /// Only the heap of these processes, as for [`Request::Functions`].
+        processes: Option<String>,
+        /// The growth is that within this time, at most an hour, and otherwise since the previous request.
+        seconds: Option<u64>,
+    },
+}
+
+impl Request {
+    /// The time for which a node samples or traces before its last reply.
+    pub(crate) fn seconds(&self) -> Option<u64> {
+        match self {
+            Request::Follow { seconds, .. }
+            | Request::Profile { seconds }
+            | Request::Functions { seconds, .. } => Some(*seconds),
+            Request::Memory { seconds, .. } => *seconds,
+            _ => None,
+        }
+    }
 }
 
 /// A change to a circuit breaker.
@@ -326,6 +362,12 @@ pub enum Reply {
     /// A mirror equals its store.
     #[doc(hidden)]
     MirrorCompared,
+    /// The stack of a process, and those of its callees.
+    Stack(CallChain),
+    /// The functions that some processes spent their time in.
+    Functions(FunctionProfile),
+    /// What holds the program's memory.
+    Memory(Box<MemoryReport>),
 }
 
 /// A node and its size.
@@ -520,6 +562,9 @@ pub struct ProfileInfo {
     pub samples: usize,
     /// The profile as folded stacks, for tools that draw flame graphs.
     pub folded: String,
+    /// The functions of the whole program, or why they were not sampled. Their stacks are in `folded`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub functions: Option<Result<FunctionProfile, String>>,
 }
 
 /// One kind of work in a profile: a type that handles a type of message.

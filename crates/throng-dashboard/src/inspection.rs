@@ -13,6 +13,8 @@ use throng_runtime::{
 };
 use tokio::time::timeout;
 
+use crate::looks::Looks;
+
 /// How long a refresh of the page waits for a busy server. A later reply appears with a later refresh.
 const PAGE_TIMEOUT: Duration = Duration::from_millis(200);
 /// Timeout of the query itself. It is long, because a query stays in the server's queue: each page sends one
@@ -29,6 +31,7 @@ pub(crate) struct Inspection {
     /// How long the current query has been waiting for the server.
     pub(crate) busy: Option<Duration>,
     pub(crate) trace: Option<Trace>,
+    pub(crate) looks: Looks,
     /// The latest action on stored data or jobs.
     #[cfg(feature = "durable")]
     pub(crate) action: crate::stored::Progress,
@@ -76,6 +79,7 @@ impl Inspection {
         if let Some(trace) = &mut self.trace {
             trace.refresh().await;
         }
+        self.looks.refresh();
     }
 
     /// Starts to trace the server, and discards an earlier trace.

@@ -68,6 +68,7 @@ mod http;
 mod inspection;
 #[cfg(feature = "jobs")]
 mod jobs;
+mod looks;
 mod page;
 mod page_channel;
 mod recorder;

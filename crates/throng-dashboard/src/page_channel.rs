@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::json;
 use throng_observer::WINDOW;
 use throng_runtime::{
-    Exit, Handled, Message, TimerRef,
+    Exit, Handled, Message, ProcessId, TimerRef,
     breaker::{self, Breaker},
 };
 use throng_web::{Channel, ChannelHandler, JoinError, Reply, Socket, WhenSlow};
@@ -55,6 +55,9 @@ pub(crate) struct JoinParams {
 pub(crate) enum PageEvent {
     /// Traces the server whose page this is.
     Trace {},
+    Stack {},
+    Profile {},
+    Memory {},
     Kill {
         process: String,
     },
@@ -104,13 +107,14 @@ impl Channel for PageChannel {
     }
 
     async fn handle_in(&mut self, event: PageEvent, socket: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
-        let Shared { node, may_act, .. } = &**socket.assigns();
+        let shared = socket.assigns();
+        let Shared { node, may_act, .. } = &**shared;
         match event {
-            PageEvent::Trace {} => {
+            PageEvent::Trace {} | PageEvent::Stack {} | PageEvent::Profile {} | PageEvent::Memory {} => {
                 if let Page::Process(id) = &self.page
                     && let Some(process) = node.find_process(id)
                 {
-                    self.inspection.start_trace(process);
+                    self.inspect(&event, shared.clone(), process);
                 }
             }
             _ if !may_act => return Ok(Reply::refused("this dashboard only looks")),
@@ -142,6 +146,15 @@ impl Channel for PageChannel {
 }
 
 impl PageChannel {
+    fn inspect(&mut self, event: &PageEvent, shared: Arc<Shared>, process: ProcessId) {
+        match event {
+            PageEvent::Stack {} => self.inspection.looks.start_stack(shared, process),
+            PageEvent::Profile {} => self.inspection.looks.start_profile(shared, process),
+            PageEvent::Memory {} => self.inspection.looks.start_memory(shared, process),
+            _ => self.inspection.start_trace(process),
+        }
+    }
+
     fn refresh_soon(&mut self, socket: &Socket<'_, Self>) {
         self.pause = ACTION_DELAY;
         // If there is nothing to cancel, a refresh is due already.

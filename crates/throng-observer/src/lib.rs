@@ -1,6 +1,7 @@
 //! Process statistics of a node, for tools.
 //!
-//! They include the busiest processes, a search, the process tree, and the other nodes of its cluster.
+//! They include the busiest processes, a search, the process tree, [`stacks`], and the other nodes of its
+//! cluster.
 //!
 //! An [`Observer`] measures on request only. Requests that arrive during a measurement share its result.
 //!
@@ -25,6 +26,7 @@ mod renamed;
 mod sanitize;
 mod search;
 mod snapshot;
+pub mod stacks;
 mod tree;
 
 use std::{fmt, sync::Arc, time::Duration};
@@ -59,12 +61,19 @@ pub struct Observer {
     latest: Mutex<Option<Arc<Snapshot>>>,
     /// Allows one scan of the whole process table at a time.
     scan: Mutex<()>,
+    /// The previous look at the heap.
+    heap_look: parking_lot::Mutex<Option<Arc<stacks::HeapLook>>>,
 }
 
 impl Observer {
     /// An observer of this node. It measures nothing until it is asked.
     pub fn new(node: &Node) -> Observer {
-        Observer { node: node.clone(), latest: Mutex::new(None), scan: Mutex::new(()) }
+        Observer {
+            node: node.clone(),
+            latest: Mutex::new(None),
+            scan: Mutex::new(()),
+            heap_look: parking_lot::Mutex::new(None),
+        }
     }
 
     /// The processes with the highest load and the longest queues, measured within the last second.

@@ -1,6 +1,8 @@
 //! A node is asked by its console.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+mod stacks;
+
 use std::{
     env, fs,
     path::{Path, PathBuf},

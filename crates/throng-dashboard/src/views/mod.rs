@@ -11,6 +11,7 @@ mod distribution;
 mod incidents;
 #[cfg(feature = "jobs")]
 mod jobs;
+mod looks;
 mod overview;
 mod process;
 mod processes;
@@ -78,7 +79,8 @@ pub(crate) async fn view(shared: &Shared, page: &Page, inspection: &mut Inspecti
                 (Some(report), _) => crash::view(&report, SystemTime::now()),
                 (None, Some(info)) => {
                     inspection.refresh(info.id).await;
-                    process::view(node, &info, &server::view(inspection), *may_act)
+                    let queries = html! { (server::view(inspection)) (looks::view(&inspection.looks)) };
+                    process::view(node, &info, &queries, *may_act)
                 }
                 (None, None) => process::gone(id),
             }

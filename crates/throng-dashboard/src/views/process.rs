@@ -14,8 +14,8 @@ use super::{TEXT_MAX, button, link, name, plain, processes::search_form};
 /// Links, monitors and watchers that are listed by name.
 const PEERS_LISTED: usize = 20;
 
-/// `server` has the state and trace of the process.
-pub(super) fn view(node: &Node, info: &ProcessInfo, server: &Markup, may_act: bool) -> Markup {
+/// `queries` has the state, the trace and the stacks of the process.
+pub(super) fn view(node: &Node, info: &ProcessInfo, queries: &Markup, may_act: bool) -> Markup {
     html! {
         h1 { (name(display_name(info))) " " small { (info.id) } }
         dl {
@@ -34,7 +34,7 @@ pub(super) fn view(node: &Node, info: &ProcessInfo, server: &Markup, may_act: bo
             @if info.trap_exit { (row("Traps exits", html! { "yes" })) }
         }
         @if may_act { p.actions { (kill(info)) } }
-        (server)
+        (queries)
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod names;
+mod stacks;
 
 use std::{path::Path, process::Output, time::SystemTime};
 

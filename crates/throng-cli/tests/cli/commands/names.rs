@@ -127,6 +127,9 @@ async fn every_field_of_a_reply_is_sanitized() {
         ("info 1.1", 13, format!(
             r#"{{"process":{{"seen":{seen},"label":"X","started_by":["X"],"restarts":1,"works_for":["X"],"dropped":1,"memory_bytes":1,"traps_exits":false,"links":{peers},"monitors":{peers},"monitored_by":{peers}}}}}"#
         )),
+        ("flame X", 4, r#"{"functions":{"functions":[{"frame":{"function":"X","place":"X"},"own_samples":1,"samples":1}],"samples_per_core":9,"folded":"X","notes":["X"]}}"#.to_owned()),
+        ("stack 1.1", 10, r#"{"stack":{"processes":[{"process":{"id":"X","called":"X"},"activity":"X","message":"X","stacks":[[{"function":"X","place":"X"}]],"note":"X","callees":["X"],"queue":1,"messages":[["X",1]]}],"cycle":[{"id":"X","called":"X"}],"notes":["X"]}}"#.to_owned()),
+        ("memory", 7, r#"{"memory":{"heap":null,"caches":[{"kind":"X","name":"X","bytes":1,"bytes_max":null}],"mailboxes":[{"process":{"id":"X","called":"X"},"messages":1}],"notes":["X"]}}"#.to_owned()),
         ("kill 1.1", 1, r#"{"refused":"X"}"#.to_owned()),
     ]
     .into_iter()
