@@ -40,12 +40,15 @@ pub(crate) fn run(
     scripts: &[&str],
 ) -> Outcome {
     let folder = workspace::root().join(example.folder()).join("e2e");
-    let build = match profile {
-        Profile::Test => build_programs(),
-        Profile::Optimized => format!("build --package {} --profile {}", example.name(), profile.name()),
-    };
-    if let (_, Err(why)) = shell.run(&mut workspace::cargo(&build)) {
-        return Outcome::failed(why);
+    // Scripts also run the `throng` command of the tests' build.
+    let mut builds = vec![build_programs()];
+    if profile == Profile::Optimized {
+        builds.push(format!("build --package {} --profile {}", example.name(), profile.name()));
+    }
+    for build in builds {
+        if let (_, Err(why)) = shell.run(&mut workspace::cargo(&build)) {
+            return Outcome::failed(why);
+        }
     }
     let server = (!example.is_started_by_scripts()).then(|| Server::start(example.name(), profile, step));
     let server = match server.transpose() {
@@ -57,6 +60,8 @@ pub(crate) fn run(
         node.arg(folder.join(script)).args(server.as_ref().map(Server::url)).current_dir(workspace::root());
         // Some scripts start and stop a server of their own.
         node.env("SERVER", workspace::program(profile, example.name()));
+        node.envs(server.as_ref().map(|server| ("SERVER_PID", server.process_id().to_string())));
+        node.env("THRONG", workspace::program(Profile::Test, "throng"));
         if let Some(chromium) = Tool::Chromium.find() {
             node.env("CHROMIUM", chromium);
         }

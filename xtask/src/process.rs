@@ -185,6 +185,11 @@ impl Group {
         Ok(Group { child, processor_time: Duration::ZERO })
     }
 
+    /// The process id of its head.
+    pub(crate) fn id(&self) -> u32 {
+        self.child.id()
+    }
+
     /// The lines of the outputs that are piped; the channel closes with them.
     pub(crate) fn lines(&mut self) -> Receiver<Line> {
         let (sender, receiver) = mpsc::sync_channel(1024);

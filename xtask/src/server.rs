@@ -74,6 +74,10 @@ impl Server {
         &self.url
     }
 
+    pub(crate) fn process_id(&self) -> u32 {
+        self.group.id()
+    }
+
     /// Stops it with SIGTERM.
     ///
     /// # Errors

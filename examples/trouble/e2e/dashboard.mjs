@@ -31,8 +31,8 @@ async function visit(page, path) {
   await page.getByText("Live", { exact: true }).waitFor();
 }
 
-async function picture(page, name) {
-  if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
+async function picture(page, name, options = {}) {
+  if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png`, ...options });
 }
 
 test("the first page names the busy process, the growing queue, the child that keeps restarting and the open breaker", async (t) => {
@@ -124,6 +124,26 @@ describe("each page", { concurrency: 3 }, () => {
     assert.match(rows[0], /handled?s?\s+trouble::mails::Mail/);
     await picture(page, "trace");
   });
+
+  for (const [name, button, heading, found] of [
+    ["Orders", "Show stack", "Stack", /A cycle of calls: Orders → Stock → Orders.*src\/orders\.rs:\d+/s],
+    ["Labels", "Profile", "Functions", /wait_for_printer src\/labels\.rs:\d+/],
+    ["cart 4711", "Show heap", "Heap", /remember_page src\/carts\.rs:\d+/],
+  ]) {
+    test(`the button "${button}" finds the fault of ${name}, also on a phone`, async (t) => {
+      const page = await open(t, `/processes?find=${name}`);
+      await page.getByRole("link", { name, exact: true }).click();
+      await page.getByRole("button", { name: button }).press("Enter");
+      const section = page.getByRole("region", { name: heading });
+      await section.locator("code").first().waitFor();
+      assert.match(await section.innerText(), found);
+      await picture(page, heading, { fullPage: true });
+      await page.setViewportSize({ width: 360, height: 640 });
+      await page.emulateMedia({ colorScheme: "dark" });
+      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+      await picture(page, `phone-${heading}`, { fullPage: true });
+    });
+  }
 
   test("a breaker is disabled and enabled", async (t) => {
     const page = await open(t, "/breakers");

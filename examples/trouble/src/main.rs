@@ -1,4 +1,4 @@
-//! A shop with four faults, to be found with its dashboard: `cargo run --release -p trouble`.
+//! A shop with eight faults, to be found while it runs: `cargo run --release -p trouble`.
 //!
 //! ```text
 //! shop
@@ -9,15 +9,24 @@
 //!  ├─ import      fails at the same line again and again
 //!  ├─ payments    calls a bank that does not answer
 //!  ├─ console     answers the `throng` command
-//!  └─ dashboard
+//!  ├─ dashboard
+//!  ├─ stock       calls `orders`
+//!  ├─ orders      calls `stock`
+//!  ├─ invoices    waits for a lock that it holds
+//!  ├─ labels      waits in a loop without a pause
+//!  └─ carts       10,000 processes, one of which leaks
 //! ```
 #![forbid(unsafe_code)]
 
 mod aisle;
+mod carts;
 mod customer;
 mod import;
+mod invoices;
+mod labels;
 mod log;
 mod mails;
+mod orders;
 mod payments;
 mod prices;
 
@@ -29,11 +38,23 @@ use std::{
     time::Duration,
 };
 
-use throng::{console::Console, dashboard::Dashboard, prelude::*};
+use throng::{Shutdown, console::Console, dashboard::Dashboard, prelude::*};
 
 use crate::{
-    aisle::Aisle, customer::Customer, import::Import, mails::Mails, payments::Payments, prices::Prices,
+    aisle::Aisle,
+    carts::{CARTS, Cart},
+    customer::Customer,
+    import::Import,
+    invoices::Invoices,
+    labels::Labels,
+    mails::Mails,
+    orders::{ORDERS, Orders, STOCK, Stock},
+    payments::Payments,
+    prices::Prices,
 };
+
+#[global_allocator]
+static ALLOCATOR: throng::Allocator = throng::Allocator::new();
 
 const CUSTOMERS: usize = 300;
 
@@ -62,6 +83,9 @@ async fn run() -> Result<(), Box<dyn Error>> {
     let customers = (0..CUSTOMERS).fold(Supervisor::one_for_one("customers"), |customers, number| {
         customers.child(Customer::child((presence.clone(), number)).id(format!("customer {number}")))
     });
+    let carts = (0..CARTS).fold(Supervisor::one_for_one("carts"), |carts, number| {
+        carts.child(Cart::child(number).id(format!("cart {number}")))
+    });
     let tree = Supervisor::one_for_one("shop")
         // The failing import must not stop the shop.
         .max_restarts(1_000, Duration::from_secs(1))
@@ -74,6 +98,12 @@ async fn run() -> Result<(), Box<dyn Error>> {
         .child(Payments::child(()))
         .child(Console::child(console))
         .child(dashboard.listen(([127, 0, 0, 1], port))?)
+        // These three would never handle a request to stop.
+        .child(Stock::child(()).name(STOCK).shutdown(Shutdown::Kill))
+        .child(Orders::child(()).name(ORDERS).shutdown(Shutdown::Kill))
+        .child(Invoices::child(()).shutdown(Shutdown::Kill))
+        .child(Labels::child(()))
+        .child(carts)
         .child(Announcement::child(dashboard));
     Ok(node.run(tree).await?)
 }

@@ -74,6 +74,16 @@ pub(super) fn steps() -> Vec<Step> {
             work: Work::Scripts { example: Example::Words, profile: Profile::Test, scripts: &["live.mjs"] },
         },
         Step {
+            name: "trouble",
+            about: "the guide's commands name the lines of the shop's faults in an optimised build too",
+            needs: &[Tool::Node],
+            work: Work::Scripts {
+                example: Example::Trouble,
+                profile: Profile::Optimized,
+                scripts: &["commands.mjs"],
+            },
+        },
+        Step {
             name: "page",
             about: "the chat's page in headless Chromium: names, input, keyboard, screen readers, phones, contrast",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],

@@ -153,14 +153,14 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
         },
         Step {
             name: "miri",
-            about: "the mailbox, the process table and the cell of a process under Miri, where a nightly toolchain has it",
+            about: "the mailbox, the process table, the cell of a process and the waker of a probe under Miri, where a nightly toolchain has it",
             needs: &[],
             work: Work::If {
                 probe: cargo_nightly("miri --version"),
                 reason: "no Miri: `rustup toolchain install nightly --component miri,rust-src`",
                 then: Box::new(Work::Tests(vec![
                     cargo_nightly(
-                        "miri test --package throng-runtime --lib --target-dir target/miri -- mailbox:: process_table:: scheduler::cell::",
+                        "miri test --package throng-runtime --features stacks --lib --target-dir target/miri -- mailbox:: process_table:: scheduler::cell:: stacks::raw::",
                     )
                     .with("MIRIFLAGS", "-Zmiri-strict-provenance"),
                 ])),
@@ -484,6 +484,12 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             about: "the chaos run with all workloads at once, for up to 20 minutes",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![optimized("chaos", "all_workloads").with("THRONG_MINUTES", time.min(20))]),
+        },
+        Step {
+            name: "looks",
+            about: "the same run, while each node takes stacks, profiles and looks at its heap, and processes panic",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![test_program("chaos", "all_workloads").with("THRONG_LOOKS", 1)]),
         },
         Step {
             name: "durable-chaos",

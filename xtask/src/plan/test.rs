@@ -198,12 +198,12 @@ fn waiting_steps() -> Vec<Step> {
         },
         Step {
             name: "dashboard",
-            about: "the faults of a small shop are found from the dashboard, in headless Chromium",
+            about: "the faults of a small shop are found by the guide's commands, and from the dashboard in headless Chromium",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
             work: Work::Scripts {
                 example: Example::Trouble,
                 profile: Profile::Test,
-                scripts: &["dashboard.mjs"],
+                scripts: &["commands.mjs", "dashboard.mjs"],
             },
         },
         Step {

@@ -184,7 +184,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("differential", &["throng-cluster", "throng-runtime", "throng-test-support"]),
     ("throng-docs", &["throng-observer", "throng-web"]),
     ("throng-test-support", &["throng-durable", "throng-runtime", "throng-web"]),
-    ("throng-chaos", &["throng", "throng-cluster", "throng-load"]),
+    ("throng-chaos", &["throng", "throng-cluster", "throng-load", "throng-observer"]),
     (
         "throng-scale",
         &[

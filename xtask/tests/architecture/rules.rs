@@ -25,7 +25,7 @@ const OTP: [(char, u32); 13] = [
     ('N', 11), // registries
     ('A', 1),  // agents
     ('L', 6),  // applications
-    ('Y', 3),  // the debug protocol
+    ('Y', 7),  // the debug protocol, stacks
     ('C', 4),  // code change
     ('O', 24), // breakers, retries, overload, telemetry, the dashboard, the console
 ];

@@ -10,12 +10,18 @@ use std::{env, error::Error, time::Duration};
 use throng::{durable::Store, prelude::*, sql::Database};
 use throng_chaos::{
     durable::{
-        CombinedNode, JournalSettings, Journals, Spikes, jobs::JobNode, report_voter_changes,
+        CombinedNode, JournalSettings, Journals, Spikes,
+        jobs::JobNode,
+        looks::{LOOKS_VARIABLE, look_forever},
+        report_voter_changes,
         shards::ShardNode,
     },
     log_to_error_output, print_event, run_with_requests,
 };
 use throng_cluster::Cluster;
+
+#[global_allocator]
+static ALLOCATOR: throng::Allocator = throng::Allocator::new();
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> Result<(), Box<dyn Error>> {
@@ -25,6 +31,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
     log_to_error_output();
     report_voter_changes(print_event);
     let (node, settings) = (Node::new(name), serde_json::from_str::<JournalSettings>(settings)?);
+    if env::var_os(LOOKS_VARIABLE).is_some() {
+        look_forever(&node);
+    }
     let mut tree = Supervisor::rest_for_one("chaos");
     let mut cluster = None;
     if settings.has_cluster() {

@@ -9,6 +9,7 @@ mod combined;
 mod comparison;
 pub mod jobs;
 mod journal;
+pub mod looks;
 mod member;
 mod protocol;
 mod queries;

@@ -7,7 +7,7 @@
 //! A workload keeps few calls open, so that only the spikes overload the nodes.
 
 use std::{
-    mem,
+    env, fs, mem,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -16,7 +16,12 @@ use futures_util::{
     FutureExt,
     future::{LocalBoxFuture, try_join_all},
 };
-use throng_chaos::durable::{BankSettings, jobs::JobSettings, shards::ShardSettings};
+use throng_chaos::durable::{
+    BankSettings,
+    jobs::JobSettings,
+    looks::{LOOKS_LINE, LOOKS_PER_LINE, LOOKS_VARIABLE},
+    shards::ShardSettings,
+};
 use throng_test_support::{HANG, Postgres, Rng};
 use tokio::{
     sync::{Barrier, mpsc},
@@ -136,7 +141,20 @@ pub(super) async fn run(
     let mut violations = result.map_or_else(|failure| vec![failure], |violations| violations.concat());
     violations.extend(summary("events of the bank are wrong", &fleet.bank.take().violations));
     println!("the cluster:\n{}", fleet.counts.take());
+    if env::var_os(LOOKS_VARIABLE).is_some() {
+        violations.extend(check_looks(&run.folder).err());
+    }
     conclude(plan.seed, &run.folder, &violations);
+}
+
+/// Counts the looks at stacks in the logs of the nodes.
+fn check_looks(folder: &Path) -> Result<(), String> {
+    let files = fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
+    let logs = files.filter(|file| file.extension().is_some_and(|extension| extension == "log"));
+    let lines: usize = logs.map(|log| fs::read_to_string(log).unwrap().matches(LOOKS_LINE).count()).sum();
+    let looks = lines * LOOKS_PER_LINE;
+    println!("{looks} looks at stacks");
+    if looks < 1_000 { Err(format!("only {looks} looks at stacks have ended")) } else { Ok(()) }
 }
 
 pub(super) async fn journals(run: &Run<'_>) -> Result<Outcome, String> {

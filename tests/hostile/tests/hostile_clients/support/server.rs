@@ -30,7 +30,9 @@ impl Server {
             settings["idle_timeout"] = Value::from(600_000);
         }
         let mut command = Command::new(env!("CARGO_BIN_EXE_throng-hostile"));
-        command.env("THRONG_HOSTILE", settings.to_string()).env("RUST_LOG", "throng=warn");
+        command.env("THRONG_HOSTILE", settings.to_string());
+        // The symbols for the place of a warning would count as memory that clients have caused.
+        command.env("RUST_LOG", "throng=warn,throng_runtime::place=off");
         let mut program = Program::start(&mut command);
         let addr = program.next_line_blocking().unwrap().trim().parse().unwrap();
         Server { program, addr }
