@@ -32,9 +32,11 @@ pub enum EndpointError {
     #[error("invalid path {0:?} for `allow_cross_origin`: expected a plain prefix, such as /api")]
     CrossOriginPath(String),
     /// [`EndpointBuilder::origins`] has got something other than one origin.
+    // The errors of settings hide each occurrence of the value, so the advice repeats no usual mistake.
     #[error(
-        "invalid origin {0:?}: expected one scheme and host, such as https://app.example.com, \
-         http://localhost:5173 or https://*.example.com. `*` alone would let every site act for your users"
+        "invalid origin {0:?}: expected one scheme and host, with a port unless it is the default, such as \
+         https://app.example.com. An asterisk may stand for subdomains; alone it would let every site act for \
+         your users"
     )]
     Origin(String),
     /// The endpoint's URL is invalid or has no host.

@@ -103,7 +103,6 @@ async fn x6_types_of_one_name_and_the_two_directions_of_one_type_stay_apart() {
     let types = Vec::from_iter(put["parameters"].as_array().unwrap().iter().map(|it| &it["schema"]["type"]));
     assert_eq!(types, ["integer", "string", "string"]);
     assert_eq!(put["parameters"][2]["required"], true);
-    assert_eq!(document["paths"]["/a/{row}/{rest}"]["post"]["operationId"], Value::Null);
 
     let (input, output) =
         (body_of(&document, &put["requestBody"]), body_of(&document, &put["responses"]["200"]));
@@ -114,6 +113,33 @@ async fn x6_types_of_one_name_and_the_two_directions_of_one_type_stay_apart() {
     let other = &document["paths"]["/b"];
     assert_eq!(body_of(&document, &other["get"]["responses"]["200"])["type"], "boolean");
     assert_eq!(body_of(&document, &other["post"]["responses"]["200"])["type"], "integer");
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct Reading {
+    #[serde(default = "unknown")]
+    degrees: f64,
+}
+
+impl Validate for Reading {}
+
+fn unknown() -> f64 {
+    f64::NAN
+}
+
+async fn store(_: Json<Reading>) {}
+
+#[tokio::test(start_paused = true)]
+async fn x6_the_document_has_only_api_routes_distinct_operation_ids_and_no_nan() {
+    let plain = throng::web::axum::routing::get(async || "internal");
+    let app = App::<()>::new("weather").api("/readings", put(store).post(store)).route("/internal", plain);
+    let document = document_of(app).await;
+    assert_eq!(Vec::from_iter(document["paths"].as_object().unwrap().keys()), ["/readings"]);
+    let operations = &document["paths"]["/readings"];
+    let ids = ["put", "post"].map(|method| operations[method]["operationId"].as_str());
+    assert_eq!(ids.iter().flatten().count(), 1, "{ids:?}");
+    let degrees = &body_of(&document, &operations["put"]["requestBody"])["properties"]["degrees"];
+    assert_eq!((&degrees["type"], &degrees["default"]), (&json!("number"), &Value::Null));
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,7 +4,10 @@ use throng::{
     prelude::*,
     web::{
         CheckOrigin,
-        axum::http::{Request, Response},
+        axum::{
+            http::{Request, Response},
+            routing::get,
+        },
     },
 };
 use throng_test::{TestApp, TestSocket};
@@ -17,7 +20,8 @@ const OTHER: &str = "https://app.front.example.other.example";
 
 async fn start() -> TestApp<Services> {
     let setting = r#"web.origins = ["HTTPS://*.front.example/", " http://localhost:5173"]"#;
-    TestApp::start(shop::app().sources(move |sources| sources.text("the test", setting))).await
+    let app = shop::app().route("/panic", get(async || Vec::<String>::new().remove(0)));
+    TestApp::start(app.sources(move |sources| sources.text("the test", setting))).await
 }
 
 async fn send(app: &TestApp<Services>, origin: &str, line: &str) -> Response<String> {
@@ -57,6 +61,10 @@ async fn x3_a_trusted_origin_gets_cors_also_for_errors_and_may_post_and_connect(
     assert_eq!(preflight.headers()["access-control-allow-headers"], "content-type,idempotency-key");
     assert!(connects(&app, FRONT).await);
     assert_eq!(log.text(), "");
+
+    let failed = send(&app, FRONT, "GET /panic").await;
+    assert_eq!(failed.status(), 500);
+    assert_eq!(failed.headers()["access-control-allow-origin"], FRONT);
 }
 
 #[tokio::test(start_paused = true)]
@@ -84,6 +92,7 @@ async fn x3_another_origin_is_refused_and_the_log_names_the_setting() {
 async fn x3_a_text_that_is_not_one_origin_ends_the_start() {
     for text in [
         "*",
+        "localhost",
         "localhost:5173",
         "front.example",
         "//front.example",
@@ -91,7 +100,9 @@ async fn x3_a_text_that_is_not_one_origin_ends_the_start() {
         "null",
     ] {
         let built = Endpoint::builder(&Node::new("shop"), &PubSub::new()).origins([text]).build();
-        assert!(built.unwrap_err().to_string().contains("expected one scheme and host"), "{text}");
+        let error = built.unwrap_err().to_string();
+        let (_, advice) = error.split_once("expected one scheme and host").unwrap();
+        assert!(!advice.contains(text), "the errors of settings would hide {text} in the advice");
     }
 }
 
