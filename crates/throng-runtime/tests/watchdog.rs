@@ -70,7 +70,9 @@ async fn p38_a_process_that_blocks_its_worker_is_identified_in_a_warning() {
 async fn y7_the_warning_of_a_blocked_worker_names_the_function() {
     async fn doze(log: Log) {
         while log.lines_with("place=\"watchdog::").iter().all(|line| !line.contains("::doze\"")) {
-            thread::sleep(std::time::Duration::from_millis(100));
+            // Each round is reported.
+            thread::sleep(std::time::Duration::from_millis(500));
+            tokio::task::yield_now().await;
         }
     }
     Node::new("test").task(doze(Log::global())).await.unwrap();

@@ -15,7 +15,7 @@ use crate::{Observer, search::find_labelled};
 const CHAIN_MAX: usize = 20;
 
 const NOTHING_CAPTURED: &str = "No stack was captured: it awaits a future that keeps no waker, such as \
-    `std::future::pending()`, or the program has no symbols.";
+    `std::future::pending()`, or the program's file is stripped or was replaced.";
 
 /// A process, and those whose replies it waits for, directly or through others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -150,7 +150,7 @@ impl ProcessStack {
             (Some(error), _) => Some(format!("No stack was captured: {error}.")),
             (None, ProcessStatus::Awaiting) => Some(NOTHING_CAPTURED.to_owned()),
             (None, ProcessStatus::Running) => {
-                Some("No stack was captured: the program has no symbols.".to_owned())
+                Some("No stack was captured: the program's file is stripped or was replaced.".to_owned())
             }
             (None, ProcessStatus::Runnable) => {
                 Some("`throng flame` shows what keeps the threads busy.".to_owned())

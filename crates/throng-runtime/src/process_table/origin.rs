@@ -51,11 +51,11 @@ impl Origin {
         CALLS.read().calls.get(self.call as usize).copied()
     }
 
-    fn pack(self) -> u64 {
+    pub(crate) fn pack(self) -> u64 {
         u64::from(self.node) << 32 | u64::from(self.call)
     }
 
-    fn unpack(word: u64) -> Option<Self> {
+    pub(crate) fn unpack(word: u64) -> Option<Self> {
         let (node, call) = ((word >> 32) as u32, word as u32);
         (node != 0).then_some(Self { node, call })
     }

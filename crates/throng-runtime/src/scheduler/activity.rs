@@ -4,7 +4,7 @@
 //! twice in the same slice knows that something has kept it busy for that long.
 
 use std::{
-    cell::OnceCell,
+    cell::{Cell, OnceCell},
     collections::HashMap,
     sync::{
         Arc, OnceLock, Weak,
@@ -70,6 +70,8 @@ static THREADS: Mutex<Vec<Weak<ThreadActivity>>> = Mutex::new(Vec::new());
 
 thread_local! {
     static CURRENT: OnceCell<Arc<ThreadActivity>> = const { OnceCell::new() };
+    /// Whether `CURRENT` was used. Its first use allocates, which a signal handler must not.
+    static IS_REGISTERED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Runs `work` as a busy slice of this process.
@@ -80,7 +82,9 @@ pub(super) fn record<R>(process: ProcessId, work: impl FnOnce() -> R) -> R {
         let activity = cell.get().unwrap_or_else(|| {
             let new = ThreadActivity::new();
             new.thread.get_or_init(Thread::current);
-            cell.get_or_init(|| new)
+            let activity = cell.get_or_init(|| new);
+            IS_REGISTERED.set(true);
+            activity
         });
         activity.record(Some(process), work)
     })
@@ -123,9 +127,12 @@ pub(crate) fn note_taken(taken: u8) {
     });
 }
 
-/// The message that the process on this thread handles. A signal handler may call it within a process.
+/// The message that the process on this thread handles. A signal handler may call it.
 #[cfg(feature = "stacks")]
 pub(crate) fn current_message() -> Option<MessageName> {
+    if !IS_REGISTERED.get() {
+        return None;
+    }
     CURRENT.try_with(|activity| activity.get()?.message_name()).ok().flatten()
 }
 
@@ -151,6 +158,7 @@ impl ThreadActivity {
     pub(super) fn begin(self: &Arc<ThreadActivity>) {
         self.thread.get_or_init(Thread::current);
         let _ = CURRENT.with(|activity| activity.set(self.clone()));
+        IS_REGISTERED.set(true);
     }
 
     /// The CPU time of the thread, where the system tells.

@@ -125,7 +125,7 @@ async fn y4_a_workflow_shows_the_awaits_of_its_step_and_then_finishes() {
     let listed = answer_with(&socket, "ps first", "job ").await;
     let id = listed.lines().nth(1).unwrap().split(' ').next().unwrap();
     let stack = answer_with(&socket, &format!("stack {id}"), "stacks::print\n").await;
-    assert!(stack.contains("<Receipt as Job>::run"), "{stack}");
+    assert!(stack.contains("<Receipt as Job>::run") && !stack.contains("  and\n"), "{stack}");
     PRINTER.add_permits(1);
     assert_eq!(job.result().await.unwrap(), 7);
 }

@@ -134,3 +134,18 @@ async fn y5_a_profile_has_the_functions_of_a_process_of_a_kind_or_of_the_program
 fn spin_outside(stops: &AtomicBool) {
     spin(stops);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn y5_a_process_that_has_ended_before_its_sample_is_read_keeps_its_kind() {
+    let node = Node::new("test");
+    let stop = StopOnDrop::default();
+    let stops = stop.0.clone();
+    node.spawn(async move |ctx| {
+        while !stops.load(Relaxed) {
+            let task = ctx.node().task(async { (0..10_000_u64).map(black_box).sum::<u64>() });
+            drop(task.await);
+        }
+    });
+    let profile = profile_with(&Observer::new(&node), Selection::All, &["keeps_its_kind"]).await;
+    assert!(profile.folded.lines().all(|line| !line.starts_with("unknown")), "{}", profile.folded);
+}

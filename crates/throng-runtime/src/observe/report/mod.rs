@@ -28,6 +28,7 @@ use std::{
         Arc, LazyLock,
         atomic::{AtomicUsize, Ordering},
     },
+    thread,
     time::{Duration, Instant},
 };
 
@@ -253,7 +254,12 @@ pub fn warn_limited_with_place(subject: &str, problem: &str, detail: &dyn Displa
         return log_warning(subject, problem, &detail, None, left_out);
     }
     let (subject, problem) = (subject.to_owned(), problem.to_owned());
-    background::write(move || log_warning(&subject, &problem, &detail, place::of_process(process), left_out));
+    let worker = thread::current().id();
+    background::write(move || {
+        // If no thread can be started, the worker itself logs, and must not wait.
+        let place = if thread::current().id() == worker { None } else { place::of_process(process) };
+        log_warning(&subject, &problem, &detail, place, left_out);
+    });
 }
 
 fn log_warning(subject: &str, problem: &str, detail: &str, place: Option<String>, left_out: u64) {

@@ -13,11 +13,14 @@
 use std::{
     cell::Cell,
     collections::{BTreeMap, HashMap},
+    hash::BuildHasher,
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicBool, AtomicU8, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering::Relaxed},
     },
 };
+
+use foldhash::fast::FixedState;
 
 use super::{Frame, raw, symbols};
 use crate::{
@@ -38,6 +41,8 @@ static COUNTERS: [AtomicU8; 1 << COUNTER_BITS] = [const { AtomicU8::new(0) }; 1 
 static SAMPLES: [Mutex<BTreeMap<usize, Arc<Sample>>>; SHARDS] =
     [const { Mutex::new(BTreeMap::new()) }; SHARDS];
 static IS_INSTALLED: AtomicBool = AtomicBool::new(false);
+/// The threads that have allocated. Each gets other random distances.
+static THREADS: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
     static BYTES_LEFT: Cell<usize> = const { Cell::new(0) };
@@ -175,8 +180,7 @@ fn weight(bytes: usize) -> f64 {
 /// Draws from an exponential distribution.
 fn next_distance() -> usize {
     let mut random = match RANDOM.get() {
-        // Each thread has its thread-locals at another address.
-        0 => RANDOM.with(|cell| cell.as_ptr().addr() as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
+        0 => FixedState::with_seed(0).hash_one(THREADS.fetch_add(1, Relaxed)) | 1,
         random => random,
     };
     // xorshift, which never reaches zero.

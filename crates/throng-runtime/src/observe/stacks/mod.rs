@@ -42,7 +42,7 @@ pub(crate) use self::{
     process::{place_of_process, place_of_thread},
     symbols::release_idle_symbols,
 };
-use crate::{pid::ProcessId, scheduler::activity::MessageName};
+use crate::{pid::ProcessId, process_table::Origin, scheduler::activity::MessageName};
 
 /// The innermost frames of a deeper stack are kept.
 const FRAMES_MAX: usize = 256;
@@ -58,6 +58,9 @@ pub enum SampleError {
         "the stacks of running code cannot be sampled, because the program has its own handler of SIGURG"
     )]
     SignalTaken,
+    /// A thread has sent no sample.
+    #[error("its thread does not answer: it blocks SIGURG, or gets no processor")]
+    NoAnswer,
     /// The system has refused.
     #[error("the stacks of running code cannot be sampled without /proc and timers of CPU time: {0}")]
     Io(io::Error),
@@ -72,6 +75,8 @@ impl From<io::Error> for SampleError {
 /// The stack of a thread at one moment.
 struct ThreadSample {
     process: Option<ProcessId>,
+    /// It is read with the stack, because the process may end right afterwards.
+    origin: Option<Origin>,
     message: Option<MessageName>,
     /// Return addresses, innermost first.
     addresses: Vec<usize>,

@@ -8,7 +8,7 @@
 
 use std::{
     cell::{Cell, RefCell},
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     mem,
     sync::mpsc::{self, Receiver, Sender},
     task::{Context, Poll, Waker},
@@ -30,8 +30,8 @@ use crate::{
 
 /// Only the oldest messages of a longer mailbox are counted, which takes about a millisecond.
 const COUNTED_MAX: usize = 10_000;
-/// The last backtraces and callees of a probe are kept.
-const CAPTURES_MAX: usize = 32;
+/// A probe captures this number of backtraces and of callees, which takes a few milliseconds.
+const CAPTURES_MAX: usize = 200;
 
 thread_local! {
     /// Whether `REQUESTS` has any. Each poll reads it, so it needs no initialisation.
@@ -62,8 +62,8 @@ pub(super) struct Waits {
 
 #[derive(Clone, Default)]
 pub(super) struct Captures {
-    pub(super) backtraces: VecDeque<Vec<usize>>,
-    pub(super) callees: VecDeque<Callee>,
+    pub(super) backtraces: Vec<Vec<usize>>,
+    pub(super) callees: Vec<Callee>,
     has_woken_executor: bool,
 }
 
@@ -179,7 +179,11 @@ impl Drop for Capturing {
 }
 
 fn capture() {
-    with_captures(|captures| push_bounded(&mut captures.backtraces, raw::return_addresses()));
+    with_captures(|captures| {
+        if captures.backtraces.len() < CAPTURES_MAX {
+            captures.backtraces.push(raw::return_addresses());
+        }
+    });
 }
 
 /// Notes a call whose reply is pending, if `waker` is a probe.
@@ -195,8 +199,8 @@ pub(crate) fn note_call(waker: &Waker, target: &Target, process: Option<ProcessI
 fn note_callee(target: &Target, process: Option<ProcessId>) {
     let callee = Callee { target: target.clone(), process };
     with_captures(|captures| {
-        if !captures.callees.contains(&callee) {
-            push_bounded(&mut captures.callees, callee);
+        if captures.callees.len() < CAPTURES_MAX && !captures.callees.contains(&callee) {
+            captures.callees.push(callee);
         }
     });
 }
@@ -219,11 +223,4 @@ pub(crate) fn poll_nested<R>(waker: &Waker, poll: impl FnOnce(&mut Context<'_>) 
 /// `None` outside of a probe's poll, as on a thread to which the waker was lent.
 fn with_captures<R>(change: impl FnOnce(&mut Captures) -> R) -> Option<R> {
     CAPTURES.try_with(|captures| captures.borrow_mut().as_mut().map(change)).ok().flatten()
-}
-
-fn push_bounded<T>(list: &mut VecDeque<T>, item: T) {
-    if list.len() == CAPTURES_MAX {
-        list.pop_front();
-    }
-    list.push_back(item);
 }

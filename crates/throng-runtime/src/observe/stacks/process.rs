@@ -50,10 +50,10 @@ pub struct ProcessStack {
 
 /// Finds where a process is, and blocks for up to ten seconds. `None` if it has ended, or is a proxy.
 pub fn stack(process: ProcessId) -> Option<ProcessStack> {
-    let deadline = Instant::now() + ANSWER_TIMEOUT;
+    let began = Instant::now();
     let answers = probe::request(process)?;
     let mut stack = ProcessStack::new();
-    while Instant::now() < deadline {
+    while began.elapsed() < ANSWER_TIMEOUT {
         match answers.recv_timeout(PROBE_TIMEOUT) {
             Ok(Answer::Messages(messages)) => stack.messages = messages,
             Ok(Answer::Waits(waits)) => return Some(stack.waiting(waits)),
@@ -66,6 +66,8 @@ pub fn stack(process: ProcessId) -> Option<ProcessStack> {
                 match sample(&thread, process) {
                     Ok(Some(sample)) => return Some(stack.running(&sample)),
                     Ok(None) => {}
+                    // It may be about to answer the probe.
+                    Err(_) if began.elapsed() < SAMPLE_TIMEOUT => {}
                     Err(error) => return Some(stack.running_without_sample(&thread, error)),
                 }
             }
@@ -96,8 +98,11 @@ fn sample(thread: &ThreadActivity, process: ProcessId) -> Result<Option<ThreadSa
         let has_left = thread.slice() != slice;
         let mut samples = sampler.take_samples().into_iter().chain(sampler.sample_if_asleep(thread));
         let sample = samples.find(|sample| sample.process == Some(process));
-        if sample.is_some() || has_left || Instant::now() >= deadline {
+        if sample.is_some() || has_left {
             return Ok(sample);
+        }
+        if Instant::now() >= deadline {
+            return Err(SampleError::NoAnswer);
         }
         thread::sleep(SAMPLE_INTERVAL);
     }
@@ -137,7 +142,7 @@ impl ProcessStack {
             status,
             message: message.map(|name| name()),
             stacks: distinct_waits(backtraces.map(|frames| relevant_frames(&frames)).collect()),
-            callees: captures.callees.into(),
+            callees: captures.callees,
             ..self
         }
     }
@@ -148,12 +153,22 @@ fn distinct_waits(stacks: Vec<Vec<Frame>>) -> Vec<Vec<Frame>> {
     let owner_of = |stack: &[Frame]| place_in(stack).map(|place| place.owner);
     let Some(best) = stacks.iter().filter_map(|stack| owner_of(stack)).max() else { return Vec::new() };
     let mut distinct: Vec<Vec<Frame>> = Vec::new();
-    for stack in stacks {
-        if owner_of(&stack) == Some(best) && !distinct.iter().any(|known| is_same_wait(known, &stack)) {
-            distinct.push(stack);
+    for stack in stacks.iter().filter(|stack| owner_of(stack) == Some(best)) {
+        let is_known = distinct.iter().any(|known| is_same_wait(known, stack));
+        if !is_known && !stacks.iter().any(|other| waits_beside(stack, other)) {
+            distinct.push(stack.clone());
         }
     }
     distinct
+}
+
+/// Whether `stack` is a library's own wait beside code of the program that it runs, as a step's timeout is.
+fn waits_beside(stack: &[Frame], other: &[Frame]) -> bool {
+    let shared = stack.iter().rev().zip(other.iter().rev()).take_while(|(one, other)| one == other).count();
+    let has_own_code = |frames: &[Frame]| frames.iter().any(|frame| frame.owner == Owner::Program);
+    let (inner, outer) = stack.split_at(stack.len() - shared);
+    let is_within_library = outer.first().is_some_and(|frame| frame.owner == Owner::Library);
+    is_within_library && !has_own_code(inner) && has_own_code(&other[..other.len() - shared])
 }
 
 /// A future may clone the waker at several of its lines, and a call does so for its timeout too.

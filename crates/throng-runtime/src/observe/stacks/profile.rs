@@ -10,12 +10,7 @@ use std::{
 };
 
 use super::{Frame, SampleError, ThreadSample, symbols, threads::ThreadSampler};
-use crate::{
-    observe::{introspect, report},
-    pid::ProcessId,
-    scheduler::activity,
-    timer,
-};
+use crate::{observe::introspect, pid::ProcessId, process_table::Origin, scheduler::activity, timer};
 
 /// The time that one sample stands for. No kernel has a longer tick.
 pub const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
@@ -78,7 +73,8 @@ pub fn profile(
             sleepers_at += SAMPLE_INTERVAL;
         }
         for sample in samples {
-            let process = sample.process.map(|process| (process, report::type_name(process)));
+            let runs = sample.origin.and_then(Origin::initial_call).map(|call| (call.name)());
+            let process = sample.process.zip(runs);
             if is_wanted(process) {
                 count(&mut counts, sample, process);
             }

@@ -5,7 +5,7 @@
 
 use std::{
     collections::BTreeMap,
-    ptr,
+    env, ptr,
     time::{Duration, Instant},
 };
 
@@ -57,6 +57,10 @@ pub(crate) fn release_idle_symbols() {
 
 fn frames_at(address: usize) -> Vec<Frame> {
     let mut frames = Vec::new();
+    // Linux marks the path of a replaced program. The new file would give wrong names.
+    if env::current_exe().is_ok_and(|path| path.to_string_lossy().ends_with(" (deleted)")) {
+        return frames;
+    }
     backtrace::resolve(ptr::without_provenance_mut(address), |symbol| {
         if let Some(name) = symbol.name() {
             let path = symbol.filename().map(|path| path.to_string_lossy().replace('\\', "/"));

@@ -37,6 +37,7 @@ use parking_lot::Mutex;
 use crate::{
     observe::stacks::SampleError,
     pid::ProcessId,
+    process_table::{self, Origin},
     scheduler::{
         activity::{self, MessageName},
         current,
@@ -68,6 +69,7 @@ struct Buffer {
     /// The instruction pointer, the stack pointer and the frame pointer.
     registers: [AtomicU64; 3],
     process: AtomicU64,
+    origin: AtomicU64,
     message: AtomicCell<Option<MessageName>>,
     length: AtomicU64,
     words: Box<[AtomicU64]>,
@@ -81,6 +83,7 @@ pub(crate) struct StackCopy {
     /// The stack from `stack_pointer` on.
     pub(crate) words: Vec<u64>,
     pub(crate) process: Option<ProcessId>,
+    pub(crate) origin: Option<Origin>,
     pub(crate) message: Option<MessageName>,
 }
 
@@ -137,7 +140,8 @@ extern "C" fn handle(_: c_int, info: *mut libc::siginfo_t, context: *mut c_void)
     }
     let process = current::id();
     buffer.process.store(process.map_or(0, ProcessId::to_bits), Ordering::Relaxed);
-    buffer.message.store(if process.is_some() { activity::current_message() } else { None });
+    buffer.origin.store(process.and_then(process_table::origin).map_or(0, Origin::pack), Ordering::Relaxed);
+    buffer.message.store(process.and(activity::current_message()));
     buffer.tag.store(tag as u64, Ordering::Relaxed);
     buffer.length.store(u64::try_from(bytes).unwrap_or(0) / 8, Ordering::Relaxed);
     buffer.state.store(FULL, Ordering::Release);
@@ -174,6 +178,7 @@ impl Buffer {
             tag: AtomicU64::new(0),
             registers: Default::default(),
             process: AtomicU64::new(0),
+            origin: AtomicU64::new(0),
             message: AtomicCell::new(None),
             length: AtomicU64::new(0),
             words: (0..STACK_WORDS).map(|_| AtomicU64::new(0)).collect(),
@@ -194,6 +199,7 @@ impl Buffer {
             frame_pointer,
             words: self.words[..load(&self.length) as usize].iter().map(load).collect(),
             process: ProcessId::from_bits(load(&self.process)),
+            origin: Origin::unpack(load(&self.origin)),
             message: self.message.load(),
         }
     }

@@ -22,7 +22,7 @@ use super::{
     SampleError, ThreadSample,
     raw::signal::{self, CpuTimer, STACK_WORDS, Shared},
 };
-use crate::scheduler::activity::ThreadActivity;
+use crate::{process_table, scheduler::activity::ThreadActivity};
 
 /// The tags of the samplers that exist.
 static TAGS: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
@@ -71,7 +71,13 @@ impl ThreadSampler {
         let samples = copies.into_iter().map(|copy| {
             let stack = Stack { start: copy.stack_pointer, words: copy.words };
             let addresses = self.unwinder.unwind(&stack, copy.instruction_pointer, Some(copy.frame_pointer));
-            ThreadSample { process: copy.process, message: copy.message, addresses, is_asleep: false }
+            ThreadSample {
+                process: copy.process,
+                origin: copy.origin,
+                message: copy.message,
+                addresses,
+                is_asleep: false,
+            }
         });
         samples.collect()
     }
@@ -80,6 +86,7 @@ impl ThreadSampler {
     pub(super) fn sample_if_asleep(&mut self, thread: &ThreadActivity) -> Option<ThreadSample> {
         let slice = thread.slice();
         let process = thread.process()?;
+        let origin = process_table::origin(process);
         let message = thread.message_name();
         let id = thread.system_id()?;
         let (stack_pointer, instruction_pointer) = sleeps_at(id)?;
@@ -92,7 +99,7 @@ impl ThreadSampler {
         let words = bytes.as_chunks().0.iter().copied().map(u64::from_ne_bytes).collect();
         let addresses =
             self.unwinder.unwind(&Stack { start: stack_pointer, words }, instruction_pointer, None);
-        Some(ThreadSample { process: Some(process), message, addresses, is_asleep: true })
+        Some(ThreadSample { process: Some(process), origin, message, addresses, is_asleep: true })
     }
 
     fn start_timer(&mut self, thread: i32) -> Result<(), SampleError> {

@@ -10,7 +10,10 @@ use framehop::{
 use super::read_memory;
 use crate::observe::stacks::{
     FRAMES_MAX,
-    raw::signal::{LoadedObject, loaded_objects},
+    raw::{
+        return_addresses,
+        signal::{LoadedObject, loaded_objects},
+    },
 };
 
 /// The encoding of a pointer as four signed bytes that count from their own address.
@@ -22,6 +25,8 @@ pub(super) struct Unwinder {
     tables: UnwinderX86_64<Vec<u8>>,
     cache: CacheX86_64,
     code: Vec<Range<u64>>,
+    /// The outermost return address of each thread but the first.
+    thread_start: Option<usize>,
 }
 
 /// The copy of a stack, from its stack pointer on.
@@ -39,8 +44,13 @@ struct Unwound {
 impl Unwinder {
     /// Copies the tables of the program and its libraries.
     pub(super) fn new(memory: &File) -> Unwinder {
-        let mut unwinder =
-            Unwinder { tables: UnwinderX86_64::new(), cache: CacheX86_64::new(), code: Vec::new() };
+        let thread_start = return_addresses().into_iter().rfind(|address| *address != 0);
+        let mut unwinder = Unwinder {
+            tables: UnwinderX86_64::new(),
+            cache: CacheX86_64::new(),
+            code: Vec::new(),
+            thread_start,
+        };
         for object in loaded_objects() {
             if let Some(module) = read_module(memory, &object) {
                 unwinder.tables.add_module(module);
@@ -60,8 +70,7 @@ impl Unwinder {
         instruction: u64,
         frame_pointer: Option<u64>,
     ) -> Vec<usize> {
-        // No frame has an odd address, and zero would mean the start of the thread.
-        let mut best = self.unwind_from(stack, instruction, frame_pointer.unwrap_or(1));
+        let mut best = self.unwind_from(stack, instruction, frame_pointer.unwrap_or(0));
         if frame_pointer.is_some() {
             return best.addresses;
         }
@@ -92,11 +101,11 @@ impl Unwinder {
                     // As a return address does, it points behind the instruction that is meant.
                     addresses.push(frame.address_for_lookup() as usize + 1);
                 }
-                Ok(None) => return Unwound { addresses, is_complete: true },
-                Ok(Some(_)) | Err(_) => break,
+                Ok(_) | Err(_) => break,
             }
         }
-        Unwound { addresses, is_complete: false }
+        // Any zero on the stack ends the frames, so only the last address shows that they are right.
+        Unwound { is_complete: addresses.last() == self.thread_start.as_ref(), addresses }
     }
 }
 
