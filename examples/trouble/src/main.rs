@@ -10,10 +10,11 @@
 //!  ├─ payments    calls a bank that does not answer
 //!  ├─ console     answers the `throng` command
 //!  ├─ dashboard
-//!  ├─ stock       calls `orders`
-//!  ├─ orders      calls `stock`
-//!  ├─ invoices    waits for a lock that it holds
-//!  ├─ labels      waits in a loop without a pause
+//!  ├─ sales
+//!  │   ├─ stock      calls `orders`
+//!  │   ├─ orders     calls `stock`
+//!  │   ├─ invoices   waits for a lock that it holds
+//!  │   └─ labels     waits in a loop without a pause
 //!  └─ carts       10,000 processes, one of which leaks
 //! ```
 #![forbid(unsafe_code)]
@@ -86,6 +87,12 @@ async fn run() -> Result<(), Box<dyn Error>> {
     let carts = (0..CARTS).fold(Supervisor::one_for_one("carts"), |carts, number| {
         carts.child(Cart::child(number).id(format!("cart {number}")))
     });
+    let sales = Supervisor::one_for_one("sales")
+        // These three would never handle a request to stop.
+        .child(Stock::child(()).name(STOCK).shutdown(Shutdown::Kill))
+        .child(Orders::child(()).name(ORDERS).shutdown(Shutdown::Kill))
+        .child(Invoices::child(()).shutdown(Shutdown::Kill))
+        .child(Labels::child(()));
     let tree = Supervisor::one_for_one("shop")
         // The failing import must not stop the shop.
         .max_restarts(1_000, Duration::from_secs(1))
@@ -98,11 +105,7 @@ async fn run() -> Result<(), Box<dyn Error>> {
         .child(Payments::child(()))
         .child(Console::child(console))
         .child(dashboard.listen(([127, 0, 0, 1], port))?)
-        // These three would never handle a request to stop.
-        .child(Stock::child(()).name(STOCK).shutdown(Shutdown::Kill))
-        .child(Orders::child(()).name(ORDERS).shutdown(Shutdown::Kill))
-        .child(Invoices::child(()).shutdown(Shutdown::Kill))
-        .child(Labels::child(()))
+        .child(sales)
         .child(carts)
         .child(Announcement::child(dashboard));
     Ok(node.run(tree).await?)

@@ -16,7 +16,7 @@ use crate::{
 pub(super) fn view(looks: &Looks) -> Markup {
     let sampling = format!("The functions that it runs within {}", time(PROFILE_TIME));
     html! {
-        (section("Stack", ("Show stack", "stack"), "Where it waits or computes now", &looks.stack, stack))
+        (section("Stack", ("Show stack", "stack"), "Where it waits or computes", &looks.stack, stack))
         (section("Functions", ("Profile", "profile"), &sampling, &looks.profile, profile))
         (section("Heap", ("Show heap", "memory"), "What it has allocated, and is not freed", &looks.memory, memory))
     }
@@ -130,8 +130,12 @@ fn memory(report: &MemoryReport) -> Markup {
     }
 }
 
+/// A long name wraps between the parts of its path.
 fn frame(frame: &StackFrame) -> Markup {
-    html! { code.function { (frame.function) } @if let Some(place) = &frame.place { " " small { (place) } } }
+    html! {
+        code.function { @for part in frame.function.split_inclusive("::") { (part) wbr; } }
+        @if let Some(place) = &frame.place { " " small { (place) } }
+    }
 }
 
 fn link(process: &NamedProcess) -> Markup {

@@ -19,11 +19,15 @@ use crate::new_project::{
 };
 
 /// The page, a text of the recipe, and what it needs. Only the syntax of these recipes is checked.
-const NOT_RUN: [(&str, &str, &str); 9] = [
+const NOT_RUN: [(&str, &str, &str); 13] = [
     ("backups.md", "store keygen", "a project of `--app`"),
     ("backups.md", "store points", "the backups of yesterday"),
     ("backups.md", "store undo", "the backups of an earlier time"),
     ("backups.md", "duckdb", "DuckDB"),
+    ("debugging.md", "stack Invoices", TROUBLE),
+    ("debugging.md", "stack Orders", TROUBLE),
+    ("debugging.md", "flame Labels", TROUBLE),
+    ("debugging.md", "memory --for", TROUBLE),
     ("grow.md", "last.backup", "a program for PostgreSQL, as in `release-check --only growth`"),
     ("README.md", "systemctl enable", "systemd"),
     ("deployment.md", "systemctl restart", "systemd"),
@@ -31,6 +35,7 @@ const NOT_RUN: [(&str, &str, &str); 9] = [
     ("deployment.md", "kubectl apply", "Kubernetes"),
 ];
 
+const TROUBLE: &str = "the example `trouble`, as in the step `dashboard`";
 const ROOM: &str = "room:lobby";
 const THREE_VOTERS: &str = "shop-1,shop-2,shop-3";
 
