@@ -76,7 +76,7 @@ pub(super) fn steps() -> Vec<Step> {
         Step {
             name: "trouble",
             about: "the guide's commands name the lines of the shop's faults in an optimised build too",
-            needs: &[Tool::Node],
+            needs: &[Tool::Node, Tool::Npm],
             work: Work::Scripts {
                 example: Example::Trouble,
                 profile: Profile::Optimized,
