@@ -102,7 +102,6 @@ impl Members {
         self.workers.values().any(|worker| worker.queues.contains_key(queue))
     }
 
-    /// Whether a worker of an earlier release may become a dispatcher, and drop what it does not know.
     /// Whether the attempts of a queue may have to share a limit beyond that of their node.
     pub(crate) fn limits_concurrency(&self, queue: &str) -> bool {
         let mut declared = self.workers.values().filter_map(|worker| worker.queues.get(queue)?.limits);
@@ -110,6 +109,7 @@ impl Members {
             || declared.any(|limits| limits.concurrency.is_some() || limits.concurrency_per_key.is_some())
     }
 
+    /// Whether a worker of an earlier release may become a dispatcher, and drop what it does not know.
     pub(crate) fn has_older_release(&self) -> bool {
         !self.workers.values().all(Declaration::is_current)
     }
