@@ -6,7 +6,6 @@
 //! | a function `#[tokio::test]` | is `main` |
 //! | a block marked `no_run` | is compiled only |
 //! | a block after `<!-- throng new …: FILE -->` | is left out: a test of the command finds it in that file of a new project |
-//! | a block after `<!-- excerpts of the tutorial -->` | is left out: an architecture test finds its lines there |
 //! | a block after `<!-- file: src/NAME.rs -->` | is left out: a test of the command builds it in a new project |
 //! | a block after `<!-- continue -->` | is a further part of the test before it |
 //! | a comment `<!-- setup` before the block | comes before its code |
@@ -127,7 +126,6 @@ fn tests(parts: &[Part]) -> Result<String, String> {
         match part.kind {
             Kind::Heading => heading = identifier(part.text.trim_start_matches(['#', ' '])).to_lowercase(),
             Kind::Rust if before.starts_with("<!-- throng new ") => {}
-            Kind::Rust if before == "<!-- excerpts of the tutorial -->" => {}
             Kind::Rust if before.starts_with("<!-- file: ") => {}
             Kind::Rust if before == CONTINUE => {}
             Kind::Rust => {

@@ -1,12 +1,6 @@
 //! The documentation reads well where it is not compiled: on a code host.
 
-use std::fs;
-
-use crate::repository::{Text, assert_none, root, texts};
-
-fn read(path: &str) -> String {
-    fs::read_to_string(root().join(path)).unwrap()
-}
+use crate::repository::{Text, assert_none, texts};
 
 /// The pages of the documentation.
 fn pages() -> Vec<Text> {
@@ -19,15 +13,6 @@ fn pages() -> Vec<Text> {
 fn code(text: &str) -> impl Iterator<Item = &str> {
     let blocks = text.split("\n```rust").skip(1).filter_map(|rest| rest.split("\n```").next());
     blocks.flat_map(|block| block.lines().skip(1))
-}
-
-#[test]
-fn the_code_of_the_readme_is_that_of_the_tutorial() {
-    let tutorial = read("docs/tutorial.md");
-    let tested = Vec::from_iter(code(&tutorial).map(str::trim));
-    let readme = read("README.md");
-    let untested = code(&readme).filter(|line| !line.starts_with("//") && !tested.contains(&line.trim()));
-    assert_none("lines of README.md that the tutorial lacks", untested.map(str::to_owned).collect());
 }
 
 #[test]
