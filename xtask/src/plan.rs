@@ -66,7 +66,7 @@ impl fmt::Display for Estimate {
         let Estimate { minutes, gigabytes } = self;
         write!(
             f,
-            "In a fresh clone, this takes about {minutes} minutes on two cores of 2.8 GHz, and {gigabytes} GB of disk."
+            "In a fresh clone, this takes about {minutes} minutes on two cores, and {gigabytes} GB of disk."
         )
     }
 }

@@ -26,7 +26,7 @@ pub(crate) fn test_plan() -> Plan {
         },
     ];
     Plan {
-        estimate: Some(Estimate { minutes: 27, gigabytes: 10 }),
+        estimate: Some(Estimate { minutes: 45, gigabytes: 11 }),
         alone: checks_and_build(),
         timed: steps_with_deadlines(),
         background: background_steps(),
