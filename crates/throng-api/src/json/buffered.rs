@@ -191,7 +191,9 @@ fn check_against(schema: &Value, value: Reader<'_>) -> Result<(), ReadError> {
     if !types.iter().any(is_of_type) {
         return Err(ReadError::new(format_args!("Expected a value of the type {}.", types.join(" or "))));
     }
-    if !json.starts_with('"') {
+    if json.parse::<i128>().is_ok() {
+        check_range(schema, value)
+    } else if !json.starts_with('"') {
         Ok(())
     } else if schema["format"] == "date" {
         other_types::check_date(&value.text()?)
@@ -199,5 +201,20 @@ fn check_against(schema: &Value, value: Reader<'_>) -> Result<(), ReadError> {
         other_types::check_short_decimal(&value.text()?)
     } else {
         Ok(())
+    }
+}
+
+/// Fails if an integer does not fit the Rust type that the schema's `format` names.
+fn check_range(schema: &Value, value: Reader<'_>) -> Result<(), ReadError> {
+    match schema["format"].as_str() {
+        Some("int8") => value.integer(i8::MIN, i8::MAX).map(drop),
+        Some("int16") => value.integer(i16::MIN, i16::MAX).map(drop),
+        Some("int32") => value.integer(i32::MIN, i32::MAX).map(drop),
+        Some("int64" | "int") => value.integer(i64::MIN, i64::MAX).map(drop),
+        Some("uint8") => value.integer(u8::MIN, u8::MAX).map(drop),
+        Some("uint16") => value.integer(u16::MIN, u16::MAX).map(drop),
+        Some("uint32") => value.integer(u32::MIN, u32::MAX).map(drop),
+        Some("uint64" | "uint") => value.integer(u64::MIN, u64::MAX).map(drop),
+        _ => Ok(()),
     }
 }

@@ -107,7 +107,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A type of 64 bits or more also reads a string of digits.
-    fn integer<N: FromStr + fmt::Display>(self, min: N, max: N) -> Result<N> {
+    pub(super) fn integer<N: FromStr + fmt::Display>(self, min: N, max: N) -> Result<N> {
         let refusal = || ReadError::new(format_args!("Expected a whole number from {min} to {max}."));
         let takes_string = size_of::<N>() >= size_of::<u64>() || self.source.has_only_strings();
         if self.is_string() && takes_string {

@@ -67,6 +67,7 @@ struct Courier {
 #[derive(Serialize, Deserialize, JsonSchema)]
 struct Gift {
     ribbons: u8,
+    grams: Option<u32>,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]
@@ -127,6 +128,10 @@ async fn x2_an_invalid_value_gets_422_with_the_name_of_its_field() {
         (r#"{ "delivery": { "by": "Ship" } }"#, "delivery[by]", "Post, Courier"),
         (r#"{ "parcel": { "ribons": 1 } }"#, "parcel[ribons]", "no such field"),
         (r#"{ "parcel": { "ribbons": "two" } }"#, "parcel[ribbons]", "integer"),
+        (r#"{ "parcel": { "ribbons": 256 } }"#, "parcel[ribbons]", "from 0 to 255"),
+        (r#"{ "parcel": { "ribbons": -1 } }"#, "parcel[ribbons]", "from 0 to 255"),
+        (r#"{ "parcel": { "ribbons": 1, "grams": -1 } }"#, "parcel[grams]", "from 0 to 4294967295"),
+        (r#"{ "parcel": { "ribbons": 1, "grams": 4294967296 } }"#, "parcel[grams]", "from 0 to 4294967295"),
     ] {
         let (status, problem) = send(&browser, "POST /", body).await;
         assert_eq!((status, &problem["code"]), (422, &json!("invalid")), "{body}");
@@ -147,7 +152,7 @@ async fn x2_valid_values_pass_under_flatten_and_tag() {
     let order = json!({ "delivery": delivery, "parcel": { "name": "Tea", "ribbons": 3 } });
     let echo = browser.post("/", order).await.assert_status(200);
     assert_eq!(echo["delivery"], delivery);
-    assert_eq!(echo["parcel"], json!({ "label": "Tea", "ribbons": 3 }));
+    assert_eq!(echo["parcel"], json!({ "label": "Tea", "ribbons": 3, "grams": null }));
 }
 
 #[tokio::test(start_paused = true)]
