@@ -4,10 +4,10 @@ use std::{fmt, sync::Arc, time::Duration};
 
 use throng_runtime::__private::warn_limited;
 use throng_web::{
-    __private::{CrossOriginAllowed, FindUser},
+    __private::{CrossOriginAllowed, FindUser, around, refusal_if_forged},
     ConnectInfo, Cookies, HttpError, MaxAge, Refusal, Tokens,
     axum::{
-        Extension, Router,
+        Router,
         extract::Request,
         http::{HeaderMap, header},
         middleware::{self, Next},
@@ -98,14 +98,20 @@ impl Auth {
     ///
     /// If `routes` has one of the routes of accounts.
     pub fn wrap(&self, routes: Router) -> Router {
-        routes
-            .merge(
-                routes::router(&self.options)
-                    .with_state(self.clone())
-                    .layer(middleware::from_fn(refuse_forged)),
-            )
-            .layer((Extension(self.clone()), Extension(self.user_finder())))
-            .layer(middleware::from_fn(refuse_cross_origin))
+        let own = routes::router(&self.options).with_state(self.clone());
+        let routes = routes.merge(own.layer(middleware::from_fn(refuse_forged)));
+        let auth = self.clone();
+        let user_finder = self.user_finder();
+        around(routes, move |mut request, inner| {
+            request.extensions_mut().insert(auth.clone());
+            request.extensions_mut().insert(user_finder.clone());
+            async move {
+                match refusal_if_forged(&request) {
+                    Some(refusal) => refusal,
+                    None => inner.run(request).await,
+                }
+            }
+        })
     }
 
     /// Begins a sign-up as `/sign-up` does, for example from an API or an invitation.

@@ -2,10 +2,10 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use axum::{Router, middleware::from_fn_with_state};
+use axum::Router;
 use throng_pubsub::PubSub;
 use throng_runtime::{__private::warn_of_erased_options, Node};
-use throng_web::{Endpoint, EndpointBuilder, Tokens};
+use throng_web::{__private::around, Endpoint, EndpointBuilder, Tokens};
 
 use crate::{
     Client, Html, LiveCounts, LiveOptions, Page,
@@ -62,9 +62,8 @@ impl Live {
         {
             tracing::warn!("{error}");
         }
-        // `with_state` builds the layers once, which axum would otherwise do for each request.
-        let routes: Router =
-            routes.layer(from_fn_with_state(shared.clone(), route::around_routes)).with_state(());
+        let own = shared.clone();
+        let routes = around(routes, move |request, inner| route::around_routes(own.clone(), request, inner));
         Endpoint::builder(&shared.node, &shared.pubsub)
             .socket(route::mount(), route::sockets(shared, &routes))
             .routes(shared.client.routes())

@@ -249,7 +249,10 @@ pub use websocket::Compress;
 pub mod __private {
     pub use crate::{
         endpoint::{own_paths, wrap_endpoint},
-        http::{CrossOriginAllowed, FindUser, Problem, StatusCause, answer_panic, is_overload},
+        http::{
+            CrossOriginAllowed, FindUser, Inner, Problem, StatusCause, answer_panic, around, is_overload,
+            refusal_if_forged,
+        },
         overload::OverloadMark,
         protocol::depth::within as is_json_within_depth,
         telemetry::filter::hides_all,

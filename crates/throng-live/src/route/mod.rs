@@ -16,10 +16,10 @@ use std::sync::Arc;
 use axum::{
     extract::{FromRequestParts, Request, State},
     http::request::Parts,
-    middleware::Next,
     response::{IntoResponse, Response},
     routing::{MethodRouter, get},
 };
+use throng_web::__private::Inner;
 
 use self::access::AccessCheck;
 pub(crate) use self::{
@@ -39,18 +39,14 @@ use crate::{
 };
 
 /// The layer around the application's routes: gives them the layout and the language, and shows their errors.
-pub(crate) async fn around_routes(
-    State(shared): State<Arc<Shared>>,
-    request: Request,
-    next: Next,
-) -> Response {
+pub(crate) async fn around_routes(shared: Arc<Shared>, request: Request, inner: Inner) -> Response {
     let (mut parts, body) = request.into_parts();
     let locale = Locale::of_request(shared.languages.as_ref(), &parts.headers);
     parts.extensions.insert(shared);
-    let page_request = error_page::wants_page(&parts).then(|| parts.clone());
-    let response = locale.scope(next.run(Request::from_parts(parts, body))).await;
+    let page_request = error_page::wants_page(&parts).then(|| Box::new(parts.clone()));
+    let response = locale.scope(inner.run(Request::from_parts(parts, body))).await;
     match page_request {
-        Some(request) => locale.scope(error_page::wrap(&request, response)).await,
+        Some(request) => Box::pin(locale.scope(error_page::wrap(&request, response))).await,
         None => response,
     }
 }

@@ -88,6 +88,9 @@ pub(super) fn without_secrets(path: &str) -> Cow<'_, str> {
 
 /// Random keys are long and contain digits or upper-case letters; long names of pages seldom do.
 fn may_be_secret(segment: &str) -> bool {
+    if segment.len() < SECRET_BYTES_MIN {
+        return false;
+    }
     let bytes = paths::percent_decode(segment);
     bytes.len() >= SECRET_BYTES_MIN
         && bytes.iter().any(|byte| byte.is_ascii_digit() || byte.is_ascii_uppercase())

@@ -4,6 +4,7 @@
 //! If the router of one endpoint is mounted in another, only the outer endpoint reports.
 
 use std::{
+    array,
     hash::{BuildHasher, RandomState},
     panic::catch_unwind,
     sync::{
@@ -17,7 +18,6 @@ use axum::{
     Router,
     extract::{MatchedPath, Request},
     http::{HeaderName, HeaderValue, Method, header::RANGE},
-    middleware::{Next, from_fn},
     response::Response,
 };
 use throng_runtime::telemetry::events::HTTP_REQUEST;
@@ -25,6 +25,7 @@ use tokio::time::Instant;
 use tracing::{Instrument, Level, Span};
 
 use super::not_found::without_secrets;
+use crate::http::{Inner, around};
 
 /// Outside of `throng::web`, so that a filter for sockets and channels does not turn on a line per request.
 const TARGET: &str = "throng::http";
@@ -48,10 +49,10 @@ pub(super) enum RequestLog {
 impl RequestLog {
     /// Reports the requests of all routes that the router has now, and of its fallback.
     pub(super) fn wrap(self, router: Router) -> Router {
-        router.layer(from_fn(move |request: Request, next: Next| self.serve(request, next)))
+        around(router, move |request, inner| self.serve(request, inner))
     }
 
-    async fn serve(self, mut request: Request, next: Next) -> Response {
+    async fn serve(self, mut request: Request, inner: Inner) -> Response {
         // Only GET has ranges (RFC 9110 §14.2), and axum gives HEAD to the handler of GET. All routes pass
         // here.
         if request.method() == Method::HEAD {
@@ -61,7 +62,7 @@ impl RequestLog {
             if self == RequestLog::Quiet {
                 QuietFlag::set(&request);
             }
-            return next.run(request).await;
+            return inner.run(request).await;
         }
         let id = request.headers().get(REQUEST_ID).filter(|id| is_valid_id(id)).cloned();
         let id = id.unwrap_or_else(new_id);
@@ -70,7 +71,7 @@ impl RequestLog {
         let mut report = Report::new(&request, self, span.clone());
         request.extensions_mut().insert(report.quiet.clone());
         request.extensions_mut().insert(RequestId(id.clone()));
-        let mut response = next.run(request).instrument(span).await;
+        let mut response = inner.run(request).instrument(span).await;
         report.status = Some(response.status().as_u16());
         response.headers_mut().entry(REQUEST_ID).or_insert(id);
         response
@@ -162,8 +163,9 @@ fn is_valid_id(id: &HeaderValue) -> bool {
 
 /// Returns 64 random bits without a system call: each `RandomState` has other keys.
 fn new_id() -> HeaderValue {
-    let id = format!("{:016x}", RandomState::new().hash_one(()));
-    HeaderValue::try_from(id).expect("hexadecimal digits are a valid header")
+    let bits = RandomState::new().hash_one(());
+    let digits: [u8; 16] = array::from_fn(|place| b"0123456789abcdef"[(bits >> (4 * place)) as usize % 16]);
+    HeaderValue::from_bytes(&digits).expect("hexadecimal digits are a valid header")
 }
 
 /// The endpoint's health checks also count below a prefix, but `/shops/{id}/metrics` is an ordinary route.

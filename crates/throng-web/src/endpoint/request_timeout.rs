@@ -93,7 +93,10 @@ impl RequestTimer {
             }
             // Only polling the connection changes the deadline.
             let Some(deadline) = self.deadline(limits) else { return Poll::Pending };
-            if alarm.deadline() != deadline {
+            // Moving the alarm takes a lock, so one that is too early is moved only when it rings.
+            if deadline < alarm.deadline()
+                || (alarm.as_mut().poll(cx).is_ready() && deadline > alarm.deadline())
+            {
                 alarm.as_mut().reset(deadline);
             }
             alarm.as_mut().poll(cx)

@@ -7,9 +7,8 @@ use std::sync::Arc;
 
 use axum::{
     Router,
-    extract::{MatchedPath, Request, State},
+    extract::{MatchedPath, Request},
     http::{HeaderValue, header},
-    middleware::{self, Next},
     response::Response,
 };
 use throng_runtime::{
@@ -19,8 +18,8 @@ use throng_runtime::{
 
 use super::request_log::RequestId;
 use crate::http::{
-    CrossOriginAllowed, KeysHaveOwners, TrustedOrigin, TrustedOrigins, answer_panic, as_problem,
-    is_cross_origin, is_forged, prefers_html, refusal_of_forged,
+    CrossOriginAllowed, Inner, KeysHaveOwners, TrustedOrigin, TrustedOrigins, answer_panic, around,
+    as_problem, is_cross_origin, is_forged, prefers_html, refusal_of_forged,
 };
 
 /// Two years, as OWASP advises. Subdomains may belong to other programs.
@@ -50,11 +49,13 @@ impl RouteGuard {
     }
 
     pub(super) fn wrap(self: &Arc<Self>, routes: Router) -> Router {
-        let routes = routes.layer(middleware::from_fn_with_state(self.clone(), guard));
+        let own = self.clone();
+        let routes = around(routes, move |request, inner| guard(own.clone(), request, inner));
         if self.origins.is_empty() {
             return routes;
         }
-        routes.layer(middleware::from_fn_with_state(self.origins.clone(), serve_cors))
+        let origins = self.origins.clone();
+        around(routes, move |request, inner| serve_cors(origins.clone(), request, inner))
     }
 
     /// The route of a request that another site has sent without being allowed to.
@@ -70,14 +71,14 @@ impl RouteGuard {
     }
 }
 
-async fn serve_cors(State(origins): State<Arc<TrustedOrigins>>, request: Request, next: Next) -> Response {
-    origins.serve(request, next).await
+async fn serve_cors(origins: Arc<TrustedOrigins>, request: Request, inner: Inner) -> Response {
+    origins.serve(request, inner).await
 }
 
-async fn guard(State(guard): State<Arc<RouteGuard>>, mut request: Request, next: Next) -> Response {
+async fn guard(guard: Arc<RouteGuard>, mut request: Request, inner: Inner) -> Response {
     let forged_route = guard.forged_route(&mut request);
     if !guard.has_new_defaults {
-        let response = next.run(request).await;
+        let response = inner.run(request).await;
         if let Some(route) = forged_route.filter(|_| !response.status().is_client_error()) {
             let detail = format_args!("it was served, and the new defaults would refuse it; {ADVICE}");
             warn_of_earlier_default(&guard.node, &format!("a request of another site to {route}"), &detail);
@@ -91,10 +92,11 @@ async fn guard(State(guard): State<Arc<RouteGuard>>, mut request: Request, next:
             warn_limited(&route, "a request of another site was refused", &advice(&origin_of(&request)));
             refusal_of_forged()
         }
-        None => serve(request, next).await,
+        None => serve(request, inner).await,
     };
-    if wants_problem {
-        response = as_problem(response, request_id).await;
+    if wants_problem && response.status().as_u16() >= 400 {
+        // Boxed, so that the future of each request has no room for it.
+        response = Box::pin(as_problem(response, request_id)).await;
     }
     if guard.requires_https {
         response.headers_mut().entry(header::STRICT_TRANSPORT_SECURITY).or_insert(HSTS);
@@ -102,12 +104,12 @@ async fn guard(State(guard): State<Arc<RouteGuard>>, mut request: Request, next:
     response
 }
 
-async fn serve(mut request: Request, next: Next) -> Response {
+async fn serve(mut request: Request, inner: Inner) -> Response {
     if request.headers().contains_key("idempotency-key") {
         request.extensions_mut().insert(KeysHaveOwners);
     }
     let needs_cors = is_from_other_script(&request).then(|| (route_of(&request), origin_of(&request)));
-    let response = answer_panic(next.run(request)).await;
+    let response = answer_panic(inner.run(request)).await;
     // The application may have a layer for CORS of its own.
     if let Some((route, origin)) = needs_cors
         && !response.headers().contains_key(header::ACCESS_CONTROL_ALLOW_ORIGIN)

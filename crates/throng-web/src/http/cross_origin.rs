@@ -36,10 +36,16 @@ pub struct CrossOriginAllowed;
 ///
 /// Dropping the future drops that of the handler.
 pub async fn refuse_cross_origin(request: Request, next: Next) -> Response {
-    if is_forged(&request) && request.extensions().get::<CrossOriginAllowed>().is_none() {
-        return refusal_of_forged();
+    if let Some(refusal) = refusal_if_forged(&request) {
+        return refusal;
     }
     next.run(request).await
+}
+
+/// The response of [`refuse_cross_origin`] to a request that it does not let pass.
+pub fn refusal_if_forged(request: &Request) -> Option<Response> {
+    let is_refused = is_forged(request) && request.extensions().get::<CrossOriginAllowed>().is_none();
+    is_refused.then(refusal_of_forged)
 }
 
 pub(crate) fn is_forged(request: &Request) -> bool {

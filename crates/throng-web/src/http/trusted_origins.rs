@@ -5,12 +5,12 @@ use std::time::Duration;
 use axum::{
     extract::Request,
     http::{HeaderMap, HeaderName, header},
-    middleware::Next,
     response::Response,
 };
 use tower::{Layer, ServiceExt};
 use tower_http::cors::CorsLayer;
 
+use super::Inner;
 use crate::origin::{Origin, OriginPattern};
 
 /// Chromium keeps the answer to a preflight request no longer.
@@ -63,15 +63,15 @@ impl TrustedOrigins {
     }
 
     /// Answers a preflight request, and adds the headers of CORS to the response of any other.
-    pub(crate) async fn serve(&self, mut request: Request, next: Next) -> Response {
+    pub(crate) async fn serve(&self, mut request: Request, inner: Inner) -> Response {
         if !self.has_sent(request.headers()) {
-            let mut response = next.run(request).await;
+            let mut response = inner.run(request).await;
             // A cache must not give this response to a trusted origin.
             response.headers_mut().append(header::VARY, header::ORIGIN.into());
             return response;
         }
         request.extensions_mut().insert(TrustedOrigin);
-        let Ok(response) = self.cors.layer(next).oneshot(request).await;
+        let Ok(response) = self.cors.layer(inner.0).oneshot(request).await;
         response
     }
 }
