@@ -18,6 +18,7 @@ use tracing_subscriber::EnvFilter;
 use crate::{
     assembly::{Foundation, Plan, Work},
     backups, command_node, development_key,
+    log_output::LogOutput,
     monitoring::Monitoring,
     part::AppError,
     scratch,
@@ -35,7 +36,8 @@ pub(crate) async fn run(mut plan: Plan, socket: Option<TcpListener>) -> Result<(
         (node, Some(folder))
     };
     let (node, settings) = (node.with_defaults(plan.defaults), Arc::new(settings));
-    let console = start_log(&node, &settings.log);
+    let log_output = LogOutput::start();
+    let console = start_log(&node, &settings.log, &log_output);
     tracing::info!(node = node.name(), pid = std::process::id(), "starting");
     settings.warn_of_misspelt(&node);
 
@@ -102,8 +104,8 @@ async fn run_command(parts: Tree, foundation: &Foundation, work: Work) -> Result
 }
 
 /// A subscriber that the program has installed stays. Otherwise `throng log-level` can change the filter.
-fn start_log(node: &Node, filter: &str) -> ConsoleArgs {
-    let log = tracing_subscriber::fmt().with_ansi(io::stdout().is_terminal());
+fn start_log(node: &Node, filter: &str, output: &LogOutput) -> ConsoleArgs {
+    let log = tracing_subscriber::fmt().with_writer(output.clone()).with_ansi(io::stdout().is_terminal());
     let log = log.with_env_filter(filter).with_filter_reloading();
     let handle = log.reload_handle();
     if log.try_init().is_err() {

@@ -98,6 +98,20 @@ async fn a_room_loses_and_doubles_no_message_when_its_node_is_killed() {
 }
 
 #[tokio::test]
+async fn each_request_of_a_burst_is_logged_while_the_node_runs() {
+    let (folder, port) = (tempdir().unwrap(), free_port());
+    let mut node = Program::start_merged(&mut rooms(folder.path(), port, &[]));
+    node.wait_for("Page: ").await;
+    for _ in 0..50 {
+        assert_eq!(Request::get(([127, 0, 0, 1], port).into(), "/settings").send().await.status, 200);
+    }
+    for _ in 0..50 {
+        node.wait_for("route=\"/settings\"").await;
+    }
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn a_node_that_fails_stops_the_others() {
     let (folder, addresses) = (tempdir().unwrap(), three_addresses());
     // Only the second node has this port for its metrics.
