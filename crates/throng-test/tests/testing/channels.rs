@@ -20,6 +20,7 @@ enum RoomIn {
     Stop {},
     Crash {},
     Silence {},
+    Work {},
 }
 
 impl Channel for Room {
@@ -48,6 +49,10 @@ impl Channel for Room {
             RoomIn::Stop {} => return Err(Exit::Normal),
             RoomIn::Crash {} => return Err(Exit::other("as asked")),
             RoomIn::Silence {} => return Ok(Reply::none()),
+            RoomIn::Work {} => {
+                tokio::time::sleep(Duration::from_secs(2)).await;
+                socket.push("worked", json!({}))?;
+            }
         }
         Ok(Reply::ack())
     }
@@ -117,6 +122,33 @@ async fn c4_2_under_the_new_defaults_only_an_accepted_client_gets_the_broadcasts
     let mut room = ada.join("room:1", json!({ "changes": true })).await.unwrap();
     assert_push!(room, "changed");
     refute_push!(room, "changed");
+}
+
+#[tokio::test(start_paused = true)]
+async fn c5_2_only_the_new_defaults_refuse_a_push_that_has_waited_too_long() {
+    for defaults in [Defaults::V0_1_4, Defaults::V0_1_5] {
+        let node = TestNode::new();
+        drop(Node::clone(&node).with_defaults(defaults));
+        let ada = client(&endpoint(&node), "ada").await.deadline(Duration::from_secs(60));
+        let mut room = ada.join("room:1", json!({})).await.unwrap();
+        // The fourth push waits for 6 s.
+        for _ in 0..4 {
+            room.cast("work", json!({})).await;
+        }
+        let last = room.push("echo", json!({})).await;
+        let handled = if defaults == Defaults::V0_1_5 {
+            last.assert_error(json!({ "reason": "overloaded" }));
+            3
+        } else {
+            last.assert_ok(json!({}));
+            4
+        };
+        for _ in 0..handled {
+            assert_push!(room, "worked");
+        }
+        room.push("echo", json!({})).await.assert_ok(json!({}));
+        refute_push!(room, "worked");
+    }
 }
 
 #[tokio::test]

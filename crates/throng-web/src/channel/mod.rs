@@ -3,6 +3,7 @@
 mod custom;
 mod event;
 mod join;
+mod lateness;
 mod membership;
 mod mismatch;
 mod presence;

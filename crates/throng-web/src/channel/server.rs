@@ -3,18 +3,22 @@
 use std::{any::type_name, pin::Pin, sync::Arc, time::Instant};
 
 use throng_pubsub::{Broadcast, Claim, Dedup, StoredReply};
-use throng_runtime::{Ctx, Down, Exit, GenServer, Halt, Handled, Handler, Init, Message};
+use throng_runtime::{
+    __private::{has_new_defaults, warn_of_earlier_default},
+    Ctx, Down, Exit, GenServer, Halt, Handled, Handler, Init, Message,
+};
 
 use super::{
     Channel, ChannelHandler, Replaced,
     event::{self, EventError},
+    lateness::Lateness,
     mismatch,
     reply::{JoinError, Reply, ReplyBody},
     socket::{Intercepted, Socket, SocketState},
     start::{ChannelArgs, JoinRequest},
 };
 use crate::{
-    connection::{InFlight, Reservation},
+    connection::{ConnectionHandle, InFlight, Reservation},
     fastlane,
     http::is_overload,
     overload::OVERLOADED,
@@ -27,6 +31,7 @@ pub(crate) struct ChannelServer<C: Channel> {
     /// `None` until the join is accepted.
     pub(super) channel: Option<C>,
     pub(super) socket: SocketState<C>,
+    lateness: Lateness,
 }
 
 /// A message from a connection, or from the subscription to the topic, to a channel.
@@ -117,7 +122,7 @@ impl<C: Channel> GenServer for ChannelServer<C> {
             intercepted: None,
             claim: None,
         };
-        Ok(ChannelServer { channel: None, socket })
+        Ok(ChannelServer { channel: None, socket, lateness: Lateness::default() })
     }
 
     async fn terminate(&mut self, reason: &Exit, ctx: &mut Ctx<Self>) {
@@ -169,7 +174,7 @@ impl<C: Channel> Handler<Inbound> for ChannelServer<C> {
     async fn handle(&mut self, inbound: Inbound, ctx: &mut Ctx<Self>) -> Handled<Inbound> {
         match inbound {
             Inbound::Event { message, in_flight } => {
-                let handled = self.handle_event(message, ctx).await;
+                let handled = self.handle_event(message, &in_flight, ctx).await;
                 drop(in_flight);
                 handled
             }
@@ -179,7 +184,7 @@ impl<C: Channel> Handler<Inbound> for ChannelServer<C> {
             }
             Inbound::Replaced { announce } => Err(self.replaced(announce)),
             Inbound::Deduplicated { message, in_flight, dedup } => {
-                let handled = self.handle_deduplicated(message, dedup, ctx).await;
+                let handled = self.handle_deduplicated(message, &in_flight, dedup, ctx).await;
                 drop(in_flight);
                 handled
             }
@@ -255,13 +260,14 @@ impl<C: Channel> ChannelServer<C> {
     async fn handle_deduplicated(
         &mut self,
         message: protocol::Message,
+        in_flight: &InFlight,
         dedup: Dedup,
         ctx: &mut Ctx<Self>,
     ) -> Result<(), Halt> {
         match dedup {
             // The client will send it again.
             Dedup::Yours(_) if self.channel.is_none() => Ok(()),
-            Dedup::Yours(claim) => self.handle_claimed(message, claim, ctx).await,
+            Dedup::Yours(claim) => self.handle_claimed(message, in_flight, claim, ctx).await,
             Dedup::Handled(Some(StoredReply { status, response })) => {
                 Ok(self.answer(&message.reference, &status, response)?)
             }
@@ -273,12 +279,13 @@ impl<C: Channel> ChannelServer<C> {
     async fn handle_claimed(
         &mut self,
         message: protocol::Message,
+        in_flight: &InFlight,
         claim: Claim,
         ctx: &mut Ctx<Self>,
     ) -> Result<(), Halt> {
         claim.begin();
         self.socket.claim = Some(claim);
-        let handled = self.handle_event(message, ctx).await;
+        let handled = self.handle_event(message, in_flight, ctx).await;
         let is_crash = matches!(&handled, Err(Halt::Stop(reason)) if !reason.is_clean());
         if let Some(claim) = self.socket.claim.take()
             && !is_crash
@@ -288,8 +295,16 @@ impl<C: Channel> ChannelServer<C> {
         handled
     }
 
-    async fn handle_event(&mut self, message: protocol::Message, ctx: &mut Ctx<Self>) -> Result<(), Halt> {
+    async fn handle_event(
+        &mut self,
+        message: protocol::Message,
+        in_flight: &InFlight,
+        ctx: &mut Ctx<Self>,
+    ) -> Result<(), Halt> {
         let Some(channel) = &mut self.channel else { return Ok(()) };
+        if refuses_late(&mut self.lateness, in_flight, &self.socket.membership.connection, type_name::<C>()) {
+            return Ok(self.answer(&message.reference, "error", Payload::reason(OVERLOADED))?);
+        }
         let event = match event::read::<C::Event>(&message.event, &message.payload) {
             Ok(event) => event,
             Err(error) => {
@@ -430,6 +445,29 @@ impl<C: Channel> SocketState<C> {
             subscription.end();
         }
     }
+}
+
+/// Whether a push is refused because it has waited too long. Only the new defaults refuse it.
+fn refuses_late(
+    lateness: &mut Lateness,
+    push: &InFlight,
+    connection: &ConnectionHandle,
+    channel: &str,
+) -> bool {
+    let wait_max = connection.limits().push_wait_max;
+    if !lateness.is_late(push.received, tokio::time::Instant::now(), wait_max) {
+        return false;
+    }
+    let cause = format_args!(
+        "a push has waited longer than `push_wait_max` ({wait_max:?}) for the earlier pushes of its channel"
+    );
+    if !has_new_defaults(connection.node()) {
+        let detail = format_args!("{cause}; it was handled, and the new defaults would refuse it");
+        warn_of_earlier_default(connection.node(), &format!("a late push to {channel}"), &detail);
+        return false;
+    }
+    telemetry::channel_overloaded(channel, &cause);
+    true
 }
 
 /// The exit of a channel whose connection is closed (§4.6).

@@ -5,6 +5,8 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
+use tokio::time::Instant;
+
 use super::Outbox;
 use crate::endpoint::Limits;
 
@@ -16,12 +18,13 @@ const EVENT_OVERHEAD_BYTES: usize = 256;
 pub(crate) struct InFlight {
     outbox: Arc<Outbox>,
     bytes: usize,
+    pub(crate) received: Instant,
 }
 
 impl InFlight {
     pub(crate) fn new(outbox: &Arc<Outbox>, bytes: usize) -> InFlight {
         outbox.add_in_flight(bytes);
-        InFlight { outbox: outbox.clone(), bytes }
+        InFlight { outbox: outbox.clone(), bytes, received: Instant::now() }
     }
 }
 

@@ -65,6 +65,11 @@ pub struct Limits {
     pub events_in_flight_max: usize,
     /// Maximum size of these events: 1 MiB, plus the event that exceeds it. Beyond it the same happens.
     pub bytes_in_flight_max: usize,
+    /// How long a push may wait for its channel: 5 s. With [the new defaults](throng_runtime::Defaults), a
+    /// push that has waited longer gets the error `overloaded`, and no handler runs for it.
+    ///
+    /// After that, the channel's limit is a tenth of this, until no push has been late for the whole time.
+    pub push_wait_max: Duration,
     /// Message rate of one connection, including pings and pongs: 1,000 per second, with bursts of 5,000.
     ///
     /// Messages beyond it get an error reply, and the connection is closed with 1008 if they continue.
@@ -114,6 +119,7 @@ impl Default for Limits {
             expiry_notice: Duration::from_secs(30),
             events_in_flight_max: 128,
             bytes_in_flight_max: 1 << 20,
+            push_wait_max: Duration::from_secs(5),
             message_rate: Quota::new(1_000, 5_000),
             join_rate: Quota::new(50, 500),
             channel_grace: Duration::from_secs(5),

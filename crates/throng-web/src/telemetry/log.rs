@@ -123,7 +123,7 @@ pub(crate) fn join_refused(topic: &str, id: Option<&str>, response: &Payload, de
     }
 }
 
-pub(crate) fn channel_overloaded(channel: &str, reason: &Exit) {
+pub(crate) fn channel_overloaded(channel: &str, reason: &dyn std::fmt::Display) {
     warn_limited(channel, "the work of a channel was refused", reason);
 }
 
