@@ -11,9 +11,10 @@ use throng_durable::{
     Snapshot, Space, Store, StoreError, StoreId, Transaction,
 };
 use throng_runtime::{__private::at_node_end, Exit, ProcessId, readiness::ReadinessCheck};
-use throng_store::__private::Folder;
+use throng_store::__private::{Folder, ReadTables};
 use tokio::{
     sync::{Semaphore, watch},
+    task::coop::consume_budget,
     time::{Instant, sleep, timeout},
 };
 
@@ -140,6 +141,12 @@ impl RaftBackend {
         Ok(Request::new(&self.member, Operation::Read(query), true).send().await?.1)
     }
 
+    /// The only voter answers its own node without a request.
+    fn read_now<T>(&self, read: impl FnOnce(&ReadTables) -> Result<T, redb::Error>) -> Option<T> {
+        self.member.role.note_use();
+        self.member.leading_voter()?.read_now(read)
+    }
+
     async fn read_entries(&self, query: Query) -> Result<Vec<Entry>, StoreError> {
         let Reply::Changes(changes) = self.read(query).await? else { return Err(unexpected()) };
         Ok(changes.into_iter().map(Entry::from).collect())
@@ -197,8 +204,18 @@ impl Backend for RaftBackend {
 
     fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
         Box::pin(async {
-            Ok(self.read_entries(Query::Get { space: space.into(), key: Bytes(key.to_vec()) }).await?.pop())
+            consume_budget().await;
+            if let Some(entry) = self.read_now(|tables| tables.get(space, key)) {
+                return Ok(entry);
+            }
+            let query = Query::Get { space: space.into(), key: Bytes(key.to_vec()) };
+            // Boxed, because this future is made for each read.
+            Ok(Box::pin(self.read_entries(query)).await?.pop())
         })
+    }
+
+    fn check_now(&self, check: &Transaction) -> Option<Outcome> {
+        self.read_now(|tables| tables.check(check))
     }
 
     fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {

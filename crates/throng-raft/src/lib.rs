@@ -39,6 +39,7 @@ mod options;
 mod planted_fault;
 mod poller;
 mod recover;
+mod requester;
 mod role;
 mod runtime;
 mod status;

@@ -7,7 +7,7 @@ use throng_cluster::{
     __private::{Lane, Listener, Port, Responder},
     Cluster,
 };
-use throng_durable::{__private::CreationCheck, Announcements, Revision, Space, StoreError};
+use throng_durable::{__private::CreationCheck, Announcements, Revision, Space, StoreError, StoreId};
 use throng_runtime::{
     __private::{ordered_watch, warn_limited},
     Node,
@@ -18,11 +18,13 @@ use tokio::{sync::Notify, time::Instant};
 
 use crate::{
     RaftOptions,
-    decide::{Polls, View},
+    decide::{Polls, Route, View},
     format::{self, Message, Reply, Stage, Standing},
     options::Names,
+    requester::{Requester, respond},
     role::Role,
     storage::Files,
+    types::VoterId,
     voter::{Protections, Voter},
 };
 
@@ -241,17 +243,33 @@ impl Member {
             Message::AskNode => return self.report_node(responder),
             Message::Consensus { store, to, .. } | Message::Operation { store, to, .. } => (store, to),
         };
-        let has_rival = self.view.borrow().rival().is_some();
-        let voter = self.own.lock().voter.clone().filter(|_| !has_rival);
-        match voter.filter(|voter| voter.store() == store && voter.id == to) {
-            Some(voter) => voter.serve(message, responder),
-            None => respond(
-                responder,
-                &Reply::Unavailable(format!(
-                    "{} is not running as the voter that the request was addressed to",
-                    self.name()
-                )),
-            ),
+        self.serve_as(store, to, message, Requester::Remote(responder));
+    }
+
+    /// The voter of this node, if it is the leader of the open store.
+    pub(crate) fn leading_voter(&self) -> Option<Arc<Voter>> {
+        let (store, id) = match self.view.borrow().route(true) {
+            Route::To(leader) if leader.name == self.name() => (leader.store, leader.id),
+            _ => return None,
+        };
+        self.voter_of(store, id)
+    }
+
+    fn voter_of(&self, store: StoreId, id: VoterId) -> Option<Arc<Voter>> {
+        if self.view.borrow().rival().is_some() {
+            return None;
+        }
+        self.own.lock().voter.clone().filter(|voter| voter.store() == store && voter.id == id)
+    }
+
+    /// Passes a message to the voter, if it has this store and this id.
+    pub(crate) fn serve_as(&self, store: StoreId, to: VoterId, message: Message, requester: Requester) {
+        match self.voter_of(store, to) {
+            Some(voter) => voter.serve(message, requester),
+            None => requester.respond(Reply::Unavailable(format!(
+                "{} is not running as the voter that the request was addressed to",
+                self.name()
+            ))),
         }
     }
 }
@@ -278,8 +296,4 @@ pub(crate) fn location(view: &View, folder: &Folder, options: &RaftOptions) -> S
         return folder.path().display().to_string();
     }
     format!("{} on {}", options.name, Vec::from_iter(view.voter_names()).join(", "))
-}
-
-pub(crate) fn respond(responder: Responder, reply: &Reply) {
-    responder.respond(&format::encode_message(reply));
 }

@@ -10,7 +10,8 @@ use tokio::time::timeout;
 
 use crate::{
     format::{self, Message, Reply},
-    member::{Member, respond},
+    member::Member,
+    requester::respond,
     storage::Copies,
 };
 

@@ -127,6 +127,7 @@ pub mod __private {
             panics::{catch, contain},
             report::{LogLimit, warn_limited, warn_limited_with_place},
         },
+        scheduler::{activity::without_report, is_replaceable_thread},
         server::{
             callback::{run_as_message, run_in_server},
             gate::{Gate, HeldReply, ServerGate, gate_of, handle_forwarded},

@@ -136,6 +136,13 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
         None
     }
 
+    /// Answers a transaction with a few conditions and no writes, if that needs no wait. Otherwise it goes to
+    /// [`commit`](Backend::commit).
+    #[doc(hidden)]
+    fn check_now(&self, _check: &Transaction) -> Option<Outcome> {
+        None
+    }
+
     /// Gives the unused space of its files back to the file system.
     fn compact(&self) -> BackendFuture<'_, ()> {
         Box::pin(ready(Ok(())))

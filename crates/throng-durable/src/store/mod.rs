@@ -38,7 +38,7 @@ use std::{
 
 use parking_lot::Mutex;
 use throng_runtime::{__private::node_local, Node, ProcessId, readiness::ReadinessCheck};
-use tokio::{sync::Semaphore, time::sleep};
+use tokio::{sync::Semaphore, task::coop::consume_budget, time::sleep};
 
 pub use self::{
     admission::Rank,
@@ -76,6 +76,8 @@ pub(crate) use self::{
 use crate::{elapsed_clock::ElapsedClock, random::Jitter};
 
 const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// A check with more conditions waits for a batch, even if the back end could answer it at once.
+const IMMEDIATE_CONDITIONS_MAX: usize = 8;
 
 /// Keeps [durable processes](crate::Durable) and [shared tables](crate::SharedTable). Cloning gives another
 /// handle.
@@ -317,6 +319,11 @@ impl Store {
         bytes: usize,
         policy: CommitPolicy,
     ) -> Result<Vec<Revision>, StoreError> {
+        if let Some(outcome) = self.check_now(&transaction) {
+            // A loop of checks lets other processes run.
+            consume_budget().await;
+            return outcome;
+        }
         let share = within("the transaction", bytes, BATCH_BYTES_MAX)?.max(1 << 10) as u32;
         let suspended_max = policy.suspend_max.map(|max| self.clock().suspended() + max);
         let lane = policy.lane.for_size(bytes);
@@ -592,6 +599,17 @@ impl Store {
 
     pub(crate) fn jitter(&self) -> &Jitter {
         &self.0.jitter
+    }
+
+    /// Spares a small check the queue, if the back end can answer it at once.
+    fn check_now(&self, check: &Transaction) -> Option<Result<Vec<Revision>, StoreError>> {
+        let is_small_check = check.is_check() && check.conditions.len() <= IMMEDIATE_CONDITIONS_MAX;
+        if !is_small_check || self.check_not_stopped().is_err() {
+            return None;
+        }
+        let has_held = self.0.backend.check_now(check)? != Outcome::Conflict;
+        self.0.statistics.record_check(has_held);
+        Some(if has_held { Ok(Vec::new()) } else { Err(StoreError::Conflict) })
     }
 
     fn queue(&self, is_for_checks: bool) -> &CommitQueue {

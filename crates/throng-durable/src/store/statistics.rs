@@ -86,6 +86,16 @@ impl Statistics {
         STORE_COMMITTED.emit([delay.as_secs_f64(), transactions as f64, conflicts as f64], [&self.location]);
     }
 
+    /// Counts a check that was in no batch.
+    pub(super) fn record_check(&self, has_held: bool) {
+        let mut counts = self.counts.lock();
+        if has_held {
+            counts.checks += 1;
+        } else {
+            counts.conflicts += 1;
+        }
+    }
+
     pub(super) fn record_failure(&self, transactions: usize, error: &StoreError) {
         let mut counts = self.counts.lock();
         counts.failures += transactions;

@@ -15,7 +15,10 @@ use std::{sync::Arc, time::Duration};
 use throng_cluster::__private::{Lane, PortError};
 use throng_durable::StoreError;
 use throng_runtime::Backoff;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    sync::oneshot,
+    time::{Instant, sleep, timeout},
+};
 
 pub(crate) use self::{
     compaction::compact_all,
@@ -28,6 +31,7 @@ use crate::{
     decide::{Leader, Route, View},
     format::{self, Message, Operation, Reply},
     member::Member,
+    requester::Requester,
 };
 
 /// An operation fails after this time, even if a leader answers heartbeats.
@@ -185,9 +189,13 @@ async fn send_once(member: &Member, to: &Leader, request: Operation) -> Result<R
         _ => lanes::READS,
     };
     let knows_shards = member.role.knows_shards();
-    let message =
-        format::encode_message(&Message::Operation { store: to.store, to: to.id, request, knows_shards });
-    let response = member.port.request(&to.name, lane, &message);
+    let message = Message::Operation { store: to.store, to: to.id, request, knows_shards };
+    if to.name == member.name() {
+        let (client, reply) = oneshot::channel();
+        member.serve_as(to.store, to.id, message, Requester::Local(client));
+        return reply.await.map_err(|_| PortError::Lost);
+    }
+    let response = member.port.request(&to.name, lane, &format::encode_message(&message));
     drop(message);
     Ok(format::decode_message(&response.await?).unwrap_or_else(Reply::Unconfirmed))
 }

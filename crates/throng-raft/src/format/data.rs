@@ -66,6 +66,20 @@ pub(crate) enum Query {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RangeRecord(Bound<Bytes>, Bound<Bytes>);
 
+impl Query {
+    /// The most rows that it returns, counts or checks.
+    pub(crate) fn rows_max(&self) -> usize {
+        match self {
+            Query::Check(BatchRecord(checks)) => checks.iter().map(|check| check.0.len()).sum(),
+            Query::Get { .. } => 1,
+            Query::Scan { limit, .. } | Query::ScanReverse { limit, .. } | Query::Feeds { limit, .. } => {
+                *limit
+            }
+            Query::Count { max, .. } => *max,
+        }
+    }
+}
+
 impl BatchRecord {
     /// Makes the conditional transactions that remove a key conflict. Returns whether there are any.
     pub(crate) fn refuse_removals(&mut self, space: &Space, key: &[u8]) -> bool {

@@ -11,10 +11,10 @@ use std::{
     time::Duration,
 };
 
-use parking_lot::{Mutex, RwLock};
+use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use redb::{ReadableTable, Table};
 use serde::{Serialize, de::DeserializeOwned};
-use throng_runtime::__private::catch;
+use throng_runtime::__private::{catch, without_report};
 use throng_store::{
     __private::{Bytes, Connection, Folder, StoreFile, TableId, connect_checked, keep_checksums, rewrite},
     OpenStoreError,
@@ -22,6 +22,9 @@ use throng_store::{
 use tokio::time::Instant;
 
 use crate::{OpenRaftError, RaftOptions, format};
+
+/// While this many operations of a file run, they wait for the disk, and further ones get their own threads.
+const IN_PLACE_OPERATIONS_MAX: usize = 8;
 
 pub(super) struct Database {
     pub(super) folder: Folder,
@@ -102,8 +105,15 @@ impl Database {
         &self,
         operation: impl FnOnce(&Connection) -> Result<T, redb::Error>,
     ) -> io::Result<T> {
-        let open = self.open.read();
-        let OpenFile { connection, file } = open.as_ref().ok_or_else(|| self.error("the file was closed"))?;
+        self.run_on(self.open.read().as_ref(), operation)
+    }
+
+    fn run_on<T>(
+        &self,
+        open: Option<&OpenFile>,
+        operation: impl FnOnce(&Connection) -> Result<T, redb::Error>,
+    ) -> io::Result<T> {
+        let OpenFile { connection, file } = open.ok_or_else(|| self.error("the file was closed"))?;
         // redb may panic on a page that was damaged before an unverified start.
         let result = catch(|| operation(connection)).map_err(|panic| self.error(panic))?;
         file.check().map_err(io::Error::other)?;
@@ -120,6 +130,38 @@ impl Database {
         let database = self.clone();
         let result = self.folder.run(move || database.block_on(operation)).await;
         result.unwrap_or_else(|| Err(self.error("the runtime is shutting down")))
+    }
+
+    /// As [`run`](Self::run), for a short operation that writes no file. It runs in the calling process if
+    /// it can, because the way to a thread and back costs more than most such operations.
+    ///
+    /// It may block that process, so the process has to be one of the voter's own.
+    pub(super) async fn run_short<T: Send + 'static>(
+        self: &Arc<Self>,
+        operation: impl FnOnce(&Connection) -> Result<T, redb::Error> + Send + 'static,
+    ) -> io::Result<T> {
+        if let Some((open, _operation)) = self.begin_in_place() {
+            return without_report(|| self.run_on(open.as_ref(), operation));
+        }
+        self.run(operation).await
+    }
+
+    /// Reads a few rows in the calling process, mostly from memory. After `None`, use [`run`](Self::run),
+    /// which also reports any error.
+    ///
+    /// It makes no system call to see whether the file was deleted or replaced. Commits and the scrub do.
+    pub(super) fn read_now<T>(&self, read: impl FnOnce(&Connection) -> Result<T, redb::Error>) -> Option<T> {
+        let (open, _operation) = self.begin_in_place()?;
+        let connection = &open.as_ref()?.connection;
+        catch(|| read(connection)).ok()?.ok()
+    }
+
+    fn begin_in_place(&self) -> Option<(RwLockReadGuard<'_, Option<OpenFile>>, Operation<'_>)> {
+        let is_busy = self.operations.lock().running.len() >= IN_PLACE_OPERATIONS_MAX;
+        if is_busy || !self.folder.allows_reads_in_place() {
+            return None;
+        }
+        Some((self.open.try_read()?, self.begin_operation()))
     }
 
     /// As [`run`](Self::run), for an operation that syncs.

@@ -29,7 +29,7 @@ use super::{
     log_file::{self, Change, Contents, Identity},
     log_sizes::LogSizes,
 };
-use crate::types::{Entry, LogId, Types, Vote};
+use crate::types::{Entry, LogId, Types, Vote, VoterId};
 
 /// A read ends with the entry that brings it to this size. It is also the size of a message with entries.
 const READ_BYTES: usize = 1 << 20;
@@ -61,6 +61,8 @@ struct State {
     unsynced_from: u64,
     waiting: Vec<(Change, Waiter)>,
     last: Option<LogId>,
+    /// The index of the last entry that began a term, changed the membership, or was there at the start.
+    last_barrier: u64,
     /// When the last syncs ended, and how long they took.
     syncs: VecDeque<(Instant, Duration)>,
     /// It says how far the log must not be truncated.
@@ -81,6 +83,7 @@ impl Log {
             identity,
             vote,
             purged,
+            last_barrier: sizes.excess(0).unwrap_or(0),
             sizes,
             cached: BTreeMap::new(),
             cached_bytes: 0,
@@ -199,6 +202,19 @@ impl Log {
         // A deposed leader may have entries that were never committed.
         let applied = applied.filter(|applied| leader.leader_id >= applied.leader_id);
         if applied.is_some_and(differs) { state.check_truncation(id.index) } else { Ok(()) }
+    }
+
+    /// Whether this voter is the only voter, and its replica has each acknowledged commit (U3).
+    ///
+    /// Another voter can commit only under a later membership, which this log would have first. And an
+    /// entry of this voter's own term and run is acknowledged only after it was applied.
+    pub(crate) fn is_led_alone_by(&self, id: VoterId) -> bool {
+        let state = self.0.state.lock();
+        let applied = state.replica.as_ref().and_then(|replica| replica.last_applied_alone(id));
+        let (Some(applied), Some(vote)) = (applied, state.vote) else { return false };
+        applied.index >= state.last_barrier
+            && applied.leader_id == vote.leader_id
+            && vote.leader_id.node_id == id
     }
 
     /// Refuses from now on to truncate entries that this replica has applied.
@@ -375,6 +391,9 @@ impl RaftLogStorage<Types> for Log {
             state.cached_bytes += size(entry);
             state.cached.insert(index, entry.clone());
             state.last = Some(entry.log_id);
+            if !matches!(entry.payload, EntryPayload::Normal(_)) {
+                state.last_barrier = state.last_barrier.max(index);
+            }
         }
         drop(state);
         self.submit(Change::Append(entries), Waiter::Raft(callback));

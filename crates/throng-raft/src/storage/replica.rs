@@ -27,10 +27,14 @@ use super::{
 use crate::{
     OpenRaftError, RaftOptions,
     format::{Applied, Query, Reply},
-    types::{Entry, LogId},
+    types::{Entry, LogId, VoterId},
 };
 
 pub(super) const FILE_NAME: &str = REPLICA_NAME;
+
+/// Work up to these sizes takes about a millisecond, and needs no thread of its own.
+const SHORT_APPLY_BYTES_MAX: usize = 128 << 10;
+const SHORT_READ_ROWS_MAX: usize = 1_024;
 
 #[derive(Clone)]
 pub(crate) struct Replica(Arc<Shared>);
@@ -100,6 +104,12 @@ impl Replica {
         self.0.state.lock().progress.applied.map(Into::into)
     }
 
+    /// The last applied entry, if the membership as of that entry has only this voter.
+    pub(super) fn last_applied_alone(&self, id: VoterId) -> Option<LogId> {
+        let progress = &self.0.state.lock().progress;
+        if progress.has_only_voter(id) { progress.applied.map(Into::into) } else { None }
+    }
+
     /// Recent checksums of the data, each after a number of applied entries.
     pub(crate) fn checksums(&self) -> Vec<(u64, u64)> {
         self.0.state.lock().checksums.to_vec()
@@ -110,7 +120,8 @@ impl Replica {
     pub(crate) async fn apply(&self, entries: Vec<Entry>) -> io::Result<Vec<Applied>> {
         assert!(log::are_consecutive(&entries), "entries are applied in the order of the log");
         let applies_repeats = planted!(self.0.options.fault, RepeatIsApplied);
-        self.run(move |shared, connection| {
+        let is_short = entries.iter().map(log::size).sum::<usize>() <= SHORT_APPLY_BYTES_MAX;
+        self.run_by_size(is_short, move |shared, connection| {
             let buffer = connection.buffered()?;
             let mut edit = buffer.edit();
             let before = shared.state.lock().progress.clone();
@@ -173,7 +184,8 @@ impl Replica {
 
     /// Reads the data as it is now. The caller has made sure that it is current.
     pub(crate) async fn answer(&self, reads: Vec<Read>) -> io::Result<Vec<Reply>> {
-        self.run(|shared, connection| {
+        let is_short = reads.iter().all(|read| read.query.rows_max() <= SHORT_READ_ROWS_MAX);
+        self.run_by_size(is_short, |shared, connection| {
             let tables = shared.visible_tables(connection)?;
             let requires_shards = shared.state.lock().progress.requires_shards;
             let reply = |Read { query, knows_shards }| match &tables {
@@ -184,6 +196,23 @@ impl Replica {
             reads.into_iter().map(reply).collect()
         })
         .await
+    }
+
+    /// Reads a few rows as they are now, unless that needs [`answer`](Self::answer). The caller has made sure
+    /// that they are current.
+    pub(crate) fn read_now<T>(
+        &self,
+        knows_shards: bool,
+        read: impl FnOnce(&ReadTables) -> Result<T, redb::Error>,
+    ) -> Option<T> {
+        self.0.database.read_now(|connection| {
+            let tables = self.0.visible_tables(connection)?;
+            let is_locked_out = !knows_shards && self.0.state.lock().progress.requires_shards;
+            match tables {
+                Some(tables) if !is_locked_out => read(&tables).map(Some),
+                _ => Ok(None),
+            }
+        })?
     }
 
     /// The rows as they are now, and what they include.
@@ -248,8 +277,21 @@ impl Replica {
         &self,
         operation: impl FnOnce(&Shared, &Connection) -> Result<T, redb::Error> + Send + 'static,
     ) -> io::Result<T> {
+        self.run_by_size(false, operation).await
+    }
+
+    async fn run_by_size<T: Send + 'static>(
+        &self,
+        is_short: bool,
+        operation: impl FnOnce(&Shared, &Connection) -> Result<T, redb::Error> + Send + 'static,
+    ) -> io::Result<T> {
         let shared = self.0.clone();
-        self.0.database.run(move |connection| operation(&shared, connection)).await
+        let operation = move |connection: &Connection| operation(&shared, connection);
+        if is_short {
+            self.0.database.run_short(operation).await
+        } else {
+            self.0.database.run(operation).await
+        }
     }
 }
 

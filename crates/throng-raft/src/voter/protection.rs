@@ -10,6 +10,7 @@
 
 use std::{io, sync::Arc};
 
+use memchr::memmem;
 use openraft::ServerState;
 use parking_lot::Mutex;
 use throng_durable::Space;
@@ -18,7 +19,6 @@ use tokio::sync::watch;
 use super::Voter;
 use crate::{
     format::{self, Action, BatchRecord, Bytes},
-    storage::check_action,
     types::LogId,
 };
 
@@ -75,13 +75,17 @@ impl Voter {
         protected.keys.iter().all(|key| key.is_promised.is_closed())
     }
 
-    /// Checks that an action can be applied, and makes its revocations of protected keys conflict.
-    pub(super) fn prepare(&self, action: &mut Action) -> io::Result<()> {
-        let Action::Commit(encoded) = action else { return check_action(action) };
-        let mut batch: BatchRecord = format::decode(&encoded.0)?;
+    /// Makes the revocations of protected keys in an action conflict.
+    pub(super) fn refuse_revocations(&self, action: &mut Action) -> io::Result<()> {
+        let Action::Commit(encoded) = action else { return Ok(()) };
         let mut protected = self.member.protections.0.lock();
         protected.keys.retain(|key| !key.is_promised.is_closed());
         for ProtectedKey { space, key, .. } in &protected.keys {
+            // An encoded batch has its keys as they are, so most batches need no decoding.
+            if memmem::find(&encoded.0, key).is_none() {
+                continue;
+            }
+            let mut batch: BatchRecord = format::decode(&encoded.0)?;
             if batch.refuse_removals(space, key) {
                 *encoded = Arc::new(Bytes(format::encode(&batch)));
             }

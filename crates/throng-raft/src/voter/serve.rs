@@ -7,7 +7,6 @@ use openraft::{
     errors::{ClientWriteError, RaftError},
     raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest, VoteResponse},
 };
-use throng_cluster::__private::Responder;
 use throng_durable::__private::{LogPosition, PositionedExport, ShardAccess};
 use throng_runtime::__private::planted;
 use tokio::{sync::OwnedSemaphorePermit, time::timeout};
@@ -16,8 +15,8 @@ use super::Voter;
 use crate::{
     decide::HEARING_TIME,
     format::{AppendResult, Applied, Consensus, Message, Operation, Proposal, Query, Refusal, Reply},
-    member::respond,
-    storage::{Read, export_since, read_journal},
+    requester::Requester,
+    storage::{Read, check_action, export_since, read_journal},
     types::Types,
 };
 
@@ -26,30 +25,34 @@ pub(super) type Served = Result<Reply, String>;
 
 impl Voter {
     /// The member has checked that the message is for this voter.
-    pub(crate) fn serve(self: Arc<Self>, message: Message, responder: Responder) {
+    pub(crate) fn serve(self: Arc<Self>, message: Message, requester: Requester) {
         let permit = match self.admit(&message) {
             Ok(permit) => permit,
-            Err(reason) => return respond(responder, &Reply::Unavailable(reason)),
+            Err(reason) => return requester.respond(Reply::Unavailable(reason)),
         };
         if let Message::Operation {
-            request: Operation::Read(query @ Query::Get { .. }), knows_shards, ..
+            request: Operation::Read(query @ (Query::Get { .. } | Query::Check(_))),
+            knows_shards,
+            ..
         } = message
         {
-            return self.read_in_batch(Read { query, knows_shards }, responder, permit);
+            return self.read_in_batch(Read { query, knows_shards }, requester, permit);
         }
         self.scope.clone().spawn(async move {
             let _permit = permit;
             let served = match message {
-                Message::Consensus { request, .. } => self.serve_voter(responder.node(), request).await,
+                Message::Consensus { request, .. } => {
+                    self.serve_voter(requester.node().unwrap_or(self.member.name()), request).await
+                }
                 Message::Operation { request, knows_shards, .. } => {
-                    self.serve_client(request, knows_shards).await
+                    self.serve_client(request, knows_shards, requester.node().is_none()).await
                 }
                 Message::Standing(_)
                 | Message::Announcement { .. }
                 | Message::AskShards
                 | Message::AskNode => return,
             };
-            respond(responder, &served.unwrap_or_else(Reply::Unavailable));
+            requester.respond(served.unwrap_or_else(Reply::Unavailable));
         });
     }
 
@@ -76,7 +79,7 @@ impl Voter {
     }
 
     /// A client may still have a standing from before this voter's folder went back in time.
-    fn check_may_serve(&self) -> Result<(), String> {
+    pub(super) fn check_may_serve(&self) -> Result<(), String> {
         if !self.may_lead_alone() && self.is_only_voter() {
             return Err(format!("{} is looking for other voters", self.member.name()));
         }
@@ -138,9 +141,9 @@ impl Voter {
         }
     }
 
-    async fn serve_client(&self, request: Operation, knows_shards: bool) -> Served {
+    async fn serve_client(&self, request: Operation, knows_shards: bool, is_local: bool) -> Served {
         match request {
-            Operation::Propose(proposal) => self.propose(proposal).await,
+            Operation::Propose(proposal) => self.propose(proposal, is_local).await,
             Operation::Read(Query::ScanReverse { .. } | Query::Count { .. })
                 if planted!(self.member.options.fault, OnlyForwardScans) =>
             {
@@ -236,8 +239,10 @@ impl Voter {
         Ok(Reply::Voted { vote: vote.into(), is_granted: vote_granted, last: last_log_id.map(Into::into) })
     }
 
-    async fn propose(&self, mut proposal: Proposal) -> Served {
-        if let Err(error) = self.prepare(&mut proposal.action) {
+    async fn propose(&self, mut proposal: Proposal, is_local: bool) -> Served {
+        // Another node may run another release.
+        let checked = if is_local { Ok(()) } else { check_action(&proposal.action) };
+        if let Err(error) = checked.and_then(|()| self.refuse_revocations(&mut proposal.action)) {
             let name = self.member.name();
             return Ok(Reply::Invalid(format!(
                 "{name} cannot apply the request, and may run an older release: {error}"
@@ -258,7 +263,7 @@ impl Voter {
 
     /// Waits until a majority has confirmed this leader, and it has applied what was committed before (U3).
     pub(super) async fn confirm_leadership(&self) -> Result<(), String> {
-        if planted!(self.member.options.fault, ReadWithoutQuorum) {
+        if self.files.log.is_led_alone_by(self.id) || planted!(self.member.options.fault, ReadWithoutQuorum) {
             return Ok(());
         }
         self.raft.ensure_linearizable(ReadPolicy::ReadIndex).await.map(drop).map_err(|_| self.not_leading())

@@ -91,7 +91,7 @@ pub(super) fn record<R>(process: ProcessId, work: impl FnOnce() -> R) -> R {
 }
 
 /// Runs code that is expected to block: the watchdog does not report it.
-pub(super) fn without_report<R>(code: impl FnOnce() -> R) -> R {
+pub fn without_report<R>(code: impl FnOnce() -> R) -> R {
     let activity = CURRENT.try_with(|activity| activity.get().cloned()).ok().flatten();
     let Some(activity) = activity else { return code() };
     struct Restore(Arc<ThreadActivity>, bool);

@@ -184,6 +184,13 @@ pub fn blocking<R>(code: impl FnOnce() -> R) -> R {
     }
 }
 
+/// Whether a process runs on this thread, and another thread would take over if it blocked.
+///
+/// After [`blocking`] it is false until the process awaits.
+pub fn is_replaceable_thread() -> bool {
+    current::id().is_some() && threads::has_permit()
+}
+
 /// Calls tokio's `block_in_place`, so that `Handle::block_on` and the like work inside of `code`, with the
 /// task's coop budget restored afterwards.
 fn in_place<R>(code: impl FnOnce() -> R) -> R {

@@ -36,7 +36,10 @@ use tokio::time;
 pub(crate) use self::backend::Backend;
 #[cfg(throng_shuttle)]
 pub(crate) use self::backend::RUNNING;
-pub use self::{backend::blocking, threads::set_stack_size};
+pub use self::{
+    backend::{blocking, is_replaceable_thread},
+    threads::set_stack_size,
+};
 #[cfg(feature = "stacks")]
 use crate::observe::stacks::probe;
 use crate::{pid::ProcessId, process_table};

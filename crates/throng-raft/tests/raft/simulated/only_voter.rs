@@ -3,13 +3,13 @@
 //! [`buffer`](super::buffer) has the power losses in its checkpoints.
 
 use throng::prelude::*;
-use throng_durable::Store;
+use throng_durable::{Store, Transaction};
 use throng_raft::RaftOptions;
 use throng_test_support::Rng;
 use tokio::time::sleep;
 
 use crate::simulated::{
-    assert_names, count, fill, fill_the_disk_and_free_it, get, nodes::Nodes, put, seconds,
+    assert_names, count, fill, fill_the_disk_and_free_it, get, nodes::Nodes, put, seconds, space,
 };
 
 #[derive(Default, serde::Serialize, serde::Deserialize)]
@@ -128,4 +128,37 @@ async fn u58_a_disk_that_fills_up_still_reads_exports_and_deletes_and_compaction
     nodes.until("it has room", |nodes| nodes.store("a").shortage().is_none()).await;
     put(&store, "more", vec![1; 60_000]).await.unwrap();
     assert_eq!(count(&store).await, 2);
+}
+
+/// The restart loses the write buffer, so the replica lacks the commit until it has applied the log.
+#[tokio::test(start_paused = true)]
+async fn u3_the_first_read_after_a_crash_has_each_acknowledged_commit() {
+    let mut nodes = Nodes::only_voter(0, RaftOptions::default());
+    let mut store = start(&mut nodes).await;
+    for round in 0..5 {
+        put(&store, "alice", round.to_string()).await.unwrap();
+        nodes.crash_all().await;
+        store = nodes.start("a").await;
+        let read = loop {
+            if let Ok(read) = get(&store, "alice").await {
+                break read;
+            }
+        };
+        assert_eq!(read, Some(round.to_string()));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn u3_a_voter_that_was_alone_reads_nothing_without_its_new_majority() {
+    let mut nodes = Nodes::only_voter(0, RaftOptions::default());
+    nodes.start_all(["a", "b", "c"]).await;
+    let store = nodes.store("a");
+    put(&store, "alice", "tea").await.unwrap();
+    let is_absent = || store.commit(Transaction::new().require(&space(), "bob", None));
+    is_absent().await.unwrap();
+    store.set_voters(["a", "b", "c"]).await.unwrap();
+
+    nodes.cluster.partition(&["a"]);
+    let (read, check) = tokio::join!(get(&store, "alice"), is_absent());
+    assert!(read.is_err() && check.is_err(), "{read:?}, {check:?}");
 }

@@ -95,6 +95,13 @@ pub(crate) fn release_permit() -> bool {
     worker::with_current(|shared, worker| shared.revoke(worker))
 }
 
+/// Whether this thread belongs to a pool, and has a run permit.
+pub(crate) fn has_permit() -> bool {
+    let mut has_permit = false;
+    worker::with_current(|_, worker| has_permit = !worker.is_revoked());
+    has_permit
+}
+
 /// Enqueues a woken process with the threads of this pool.
 pub(crate) fn queue(pool: u16, index: u32) {
     if worker::queue_locally(pool, index) {

@@ -12,7 +12,7 @@ const LARGE_SHARE: usize = 8;
 /// A checkpoint may need this share of the free space, because it frees the old pages only at its end.
 const FREE_SHARE: u64 = 4;
 /// Checkpoints of this many rows a second cost little. Under more load they wait, and share more pages.
-const ROWS_PER_TICK: usize = 2_000;
+const ROWS_PER_TICK: usize = 100;
 const TICKS_MAX: usize = 10;
 /// Writing a row costs about as much as passing this many removals in scans.
 const REMOVALS_PER_ROW: usize = 16;
@@ -63,7 +63,7 @@ mod tests {
             let mut pace = Pace::new(0);
             (1..100).find(|_| pace.tick(rows, passed_removals))
         };
-        assert_eq!([0, 100, 5_000, 90_000].map(|rows| seconds(rows, 0)), [None, Some(1), Some(3), Some(10)]);
+        assert_eq!([0, 100, 250, 5_000].map(|rows| seconds(rows, 0)), [None, Some(1), Some(3), Some(10)]);
         assert_eq!(seconds(90_000, 2_000_000), Some(1));
     }
 

@@ -13,6 +13,7 @@ use std::{
 
 use parking_lot::RwLock;
 use redb::{BackendError, StorageBackend, backends::FileBackend};
+use throng_runtime::{__private::is_replaceable_thread, blocking};
 
 use crate::{
     backend::error::OpenStoreError,
@@ -22,6 +23,9 @@ use crate::{
 pub(crate) struct LockedFile {
     path: PathBuf,
     file: FileBackend,
+    /// The same file, for reads that must not wait.
+    #[cfg(target_os = "linux")]
+    cached: File,
     /// It is never locked during a sync.
     identity: RwLock<FileIdentity>,
 }
@@ -35,6 +39,8 @@ impl LockedFile {
         };
         let file = File::options().read(true).write(true).open(current).map_err(io_error)?;
         let mut identity = FileIdentity::new(file.try_clone().map_err(io_error)?, "store");
+        #[cfg(target_os = "linux")]
+        let cached = file.try_clone().map_err(io_error)?;
         let file = FileBackend::new(file);
         let has_lock =
             file.try_lock_range(Unbounded, Unbounded).map_err(|error| io_error(io::Error::other(error)))?;
@@ -43,7 +49,13 @@ impl LockedFile {
             return Err(OpenStoreError::Locked { path: path.to_owned() });
         }
         let noted = identity.note_content();
-        let file = LockedFile { path: path.to_owned(), file, identity: RwLock::new(identity) };
+        let file = LockedFile {
+            path: path.to_owned(),
+            file,
+            #[cfg(target_os = "linux")]
+            cached,
+            identity: RwLock::new(identity),
+        };
         noted.map(|()| file).map_err(io_error)
     }
 
@@ -73,6 +85,20 @@ impl LockedFile {
         self.change_fingerprint(drop_pages).map_err(io::Error::other)
     }
 
+    /// Reads from the system's cache. Returns false if that lacks some of the bytes, or cannot tell.
+    #[cfg(target_os = "linux")]
+    fn read_cached(&self, offset: u64, out: &mut [u8]) -> bool {
+        use rustix::io::{ReadWriteFlags, preadv2};
+
+        let wanted = out.len();
+        preadv2(&self.cached, &mut [io::IoSliceMut::new(out)], offset, ReadWriteFlags::NOWAIT) == Ok(wanted)
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn read_cached(&self, _: u64, _: &mut [u8]) -> bool {
+        false
+    }
+
     /// Changes the length or the header, unless another program has changed them.
     fn change_fingerprint(
         &self,
@@ -91,8 +117,12 @@ impl StorageBackend for LockedFile {
         Ok(self.identity.read().length()?)
     }
 
+    /// A process that has to wait for the disk leaves the other processes to another thread.
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
-        self.file.read(offset, out)
+        if is_replaceable_thread() && self.read_cached(offset, out) {
+            return Ok(());
+        }
+        blocking(|| self.file.read(offset, out))
     }
 
     fn set_len(&self, len: u64) -> Result<(), BackendError> {

@@ -12,7 +12,7 @@ use std::{
 
 use redb::{Database, WriteTransaction};
 use throng_durable::SimulatedDisk;
-use throng_runtime::Node;
+use throng_runtime::{__private::is_replaceable_thread, Node};
 use tokio::{runtime::Handle, time::sleep};
 
 use super::{
@@ -102,6 +102,12 @@ impl Folder {
                 },
             }
         }
+    }
+
+    /// Whether the caller may read a file itself, without [`run`](Self::run). If such a read has to wait for
+    /// the disk, another thread runs the other processes.
+    pub fn allows_reads_in_place(&self) -> bool {
+        self.simulated_disk.is_some() || is_replaceable_thread()
     }
 
     /// Lets the time of a sync pass, if the disk is simulated. A crash meanwhile loses the write that
