@@ -1,7 +1,7 @@
 //! The cascade: finishes the tasks that deleted and erased records leave for their references (U120).
 //!
 //! A task is in the commit that removes its record, and goes last. Any number of nodes may work on it. A
-//! reference that is committed after the cascade has looked is settled by a message in its own commit.
+//! reference that is committed after its target's deletion is settled by a message in its own commit.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,7 +21,7 @@ use crate::{
     cleanup::tasks,
     format::{self, CLEANUP, Cleanup, PROCESSES, Record, StoredState, name_prefix, process_key},
     process::Namespace,
-    store::{Entry, Scan, Store, StoreError, Transaction},
+    store::{Condition, Entry, Scan, Store, StoreError, Transaction},
 };
 
 const CONCURRENT_TASKS: usize = 32;
@@ -53,16 +53,18 @@ pub(crate) async fn exists(store: &Store, name: &str, id: &str) -> Result<bool, 
     Ok(read_state(store, name, id).await?.is_some())
 }
 
-/// The state of a record or an account, if that exists. It starts no process.
+/// The state of a record or an account if that exists, and the condition that it is unchanged. It starts no
+/// process.
 pub(crate) async fn read_state(
     store: &Store,
     name: &str,
     id: &str,
-) -> Result<Option<StoredState>, StoreError> {
-    let key = key::encode_text(id).map_err(StoreError::invalid)?;
-    let Some(entry) = store.get(&PROCESSES, &process_key(name, &key)).await? else { return Ok(None) };
+) -> Result<Option<(StoredState, Condition)>, StoreError> {
+    let key = process_key(name, &key::encode_text(id).map_err(StoreError::invalid)?);
+    let Some(entry) = store.get(&PROCESSES, &key).await? else { return Ok(None) };
     let record: Record = format::decode(&entry.value)?;
-    Ok(record.state.filter(|state| *state.bytes != *NO_RECORD))
+    let is_unchanged = Condition::Key { space: PROCESSES.clone(), key, revision: Some(entry.revision) };
+    Ok(record.state.filter(|state| *state.bytes != *NO_RECORD).map(|state| (state, is_unchanged)))
 }
 
 /// Whether a kind of records on this node can refer to this kind.

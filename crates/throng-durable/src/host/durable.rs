@@ -107,6 +107,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
             start: Box::new(move |key, gate| start::<S, K>(key, &args, gate)),
             to_key: types::to_key::<K>,
             key_type: TypeId::of::<K>(),
+            is_record: S::IS_RECORD,
             relations: S::RELATIONS,
             handlers: Box::new(handlers),
             tickets,

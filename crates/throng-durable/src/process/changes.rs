@@ -6,7 +6,7 @@
 use std::{any::Any, sync::Arc};
 
 use super::{error::DurableError, gate::OutputGate};
-use crate::store::{BackendFuture, Revision, Space, Store, Transaction, Write};
+use crate::store::{BackendFuture, Condition, Revision, Space, Store, Transaction, Write};
 
 /// The contents of a part, which are known to fit the store of the commit.
 #[derive(Default)]
@@ -17,6 +17,19 @@ pub(crate) struct Changes {
     pub(crate) computed: Option<Arc<dyn ComputedWrites>>,
     pub(crate) derived: Option<Arc<dyn DerivedWrites>>,
     pub(crate) effects: Vec<Effect>,
+    pub(crate) fallback: Option<Box<Fallback>>,
+}
+
+/// Writes that a commit needs only if some entries have changed since the handler read them.
+///
+/// The commit is first tried on condition that they are unchanged. After a conflict, it is repeated with the
+/// writes in place of the conditions.
+pub(crate) struct Fallback {
+    pub(super) conditions: Vec<Condition>,
+    pub(super) writes: Vec<Write>,
+    /// They run after a commit that has had the writes.
+    pub(super) effects: Vec<Effect>,
+    pub(super) is_used: bool,
 }
 
 /// A function that runs after the commit.
@@ -83,6 +96,16 @@ impl Changes {
 
     pub(crate) fn computed(writes: impl ComputedWrites) -> Changes {
         Changes { computed: Some(Arc::new(writes)), ..Changes::default() }
+    }
+
+    /// Leaves these plain writes out, with their effects, if the conditions hold at the commit.
+    pub(crate) fn unless(self, conditions: Vec<Condition>) -> Changes {
+        let Changes { writes, bytes, computed: None, derived: None, effects, fallback: None } = self else {
+            unreachable!("only plain writes can be left out");
+        };
+        let writes = writes.into_iter().map(|pending| pending.write).collect();
+        let fallback = Fallback { conditions, writes, effects, is_used: false };
+        Changes { fallback: Some(Box::new(fallback)), bytes, ..Changes::default() }
     }
 
     pub(crate) fn after_commit(mut self, effect: impl FnOnce() + Send + 'static) -> Changes {

@@ -64,6 +64,7 @@ pub(crate) struct ServerType {
     pub(crate) indexes: Vec<IndexId>,
     pub(crate) collections: Vec<DeclaredCollection>,
     pub(crate) key_type: TypeId,
+    pub(crate) is_record: bool,
     pub(crate) relations: Relations,
 }
 

@@ -13,6 +13,7 @@ use crate::{
         references::{Reference, Row, Settle, Target},
     },
     process::{DurableError, OutputGate},
+    store::Condition,
 };
 
 const CONCURRENT_READS: usize = 64;
@@ -76,7 +77,7 @@ impl Added {
             let is_allowed = match (states.get(target), tenant) {
                 (None, _) => !is_call,
                 (Some(_), None) => true,
-                (Some(StoredState { version, bytes }), Some(tenant)) => {
+                (Some((StoredState { version, bytes }, _)), Some(tenant)) => {
                     let unreadable =
                         |cause| format!("the target of `{}` cannot be read: {cause}", field.name);
                     let row = (field.row_of_target)(*version, bytes)
@@ -133,8 +134,8 @@ impl Added {
     }
 }
 
-/// The states of the targets that exist.
-pub(super) type States = BTreeMap<Target, StoredState>;
+/// The states of the targets that exist, each with the condition that it is unchanged.
+pub(super) type States = BTreeMap<Target, (StoredState, Condition)>;
 
 /// After an error of the store it is `None`, and the message is handled again.
 pub(super) async fn read_targets(gate: &OutputGate, targets: &BTreeSet<Target>) -> Option<States> {

@@ -24,6 +24,9 @@ use crate::{
     store::StoreError,
 };
 
+/// The more targets a commit compares, the more likely one has changed, which costs a second commit.
+const COMPARED_TARGETS_MAX: usize = 16;
+
 /// The handler that has just returned.
 struct Handled {
     message: &'static str,
@@ -132,21 +135,31 @@ fn add_task(gate: &OutputGate) {
 }
 
 /// A call is refused if a target is missing now. A target may also go before the commit, and its cascade
-/// would not find the reference. So the commit has a message that looks again.
+/// would not find the reference. So the commit has a message that looks again, unless it finds all targets
+/// unchanged.
 async fn check(gate: &OutputGate, handled: Handled) -> Result<(), DurableError> {
     let Handled { message, is_call, before, after } = handled;
     let added = Added::of(gate, &before, after, message == Settle::NAME)?;
-    if added.settle.targets.is_empty() {
+    let targets = &added.settle.targets;
+    if targets.is_empty() {
         return Ok(());
     }
+    let mut unchanged = Vec::new();
     if is_call || added.has_tenant() {
-        let Some(states) = read_targets(gate, &added.settle.targets).await else { return Ok(()) };
+        let Some(states) = read_targets(gate, targets).await else { return Ok(()) };
         added.check_targets(&states, is_call)?;
+        unchanged.extend(states.into_values().map(|(_, is_unchanged)| is_unchanged));
     }
     let namespace = &gate.namespace;
+    // No transaction spans two shards.
+    let can_compare = unchanged.len() == targets.len()
+        && targets.len() <= COMPARED_TARGETS_MAX
+        && !namespace.store.has_further_shards();
     let own = DurableVia::<()>::new(namespace.clone(), Ok(gate.queue.key.to_string()));
     gate.in_turn(|gate| {
-        post(&namespace.store, namespace, &own, &added.settle, |_| None).map(|sent| gate.join(sent))
+        let sent = post(&namespace.store, namespace, &own, &added.settle, |_| None)?;
+        gate.join(if can_compare { sent.unless(unchanged) } else { sent });
+        Ok(())
     });
     Ok(())
 }

@@ -98,9 +98,10 @@ impl Outbox {
 
     fn try_join(
         &mut self,
-        Changes { writes, bytes, computed, derived, effects }: Changes,
+        Changes { writes, bytes, computed, derived, effects, fallback }: Changes,
     ) -> Result<(), DurableError> {
-        assert!(computed.is_none() && derived.is_none(), "an event handler has no computed writes");
+        let is_plain = computed.is_none() && derived.is_none() && fallback.is_none();
+        assert!(is_plain, "an event handler has only plain writes");
         self.bytes += bytes;
         DurableError::check_limit("the size of the commands in bytes", self.bytes, TRANSACTION_BYTES_MAX)?;
         self.transaction.writes.extend(writes.into_iter().map(|pending| pending.write));

@@ -279,7 +279,32 @@ impl OutputGate {
         }
     }
 
+    /// Commits the transaction of the batch in flight. Returns the revisions of that transaction's writes.
     pub(crate) async fn commit_with(
+        &self,
+        mut transaction: Transaction,
+        computed: &[Arc<dyn ComputedWrites>],
+    ) -> Result<Vec<Revision>, StoreError> {
+        let own_writes = transaction.writes.len();
+        let conditions = self.lock().session.conditions_of_fallbacks();
+        if !conditions.is_empty() {
+            let mut guarded = transaction.clone();
+            guarded.conditions.extend(conditions);
+            match Box::pin(self.send(guarded, computed)).await {
+                // A condition is invalid if its key has moved to another shard.
+                Err(StoreError::Conflict | StoreError::Invalid(_) | StoreError::TooLarge { .. }) => {}
+                result => return result,
+            }
+            self.check_in_flight_is_timely()?;
+        }
+        let fallbacks = self.lock().session.use_fallbacks();
+        transaction.writes.extend(fallbacks);
+        let mut revisions = self.send(transaction, computed).await?;
+        revisions.truncate(own_writes);
+        Ok(revisions)
+    }
+
+    async fn send(
         &self,
         transaction: Transaction,
         computed: &[Arc<dyn ComputedWrites>],

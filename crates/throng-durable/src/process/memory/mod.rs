@@ -27,6 +27,10 @@ const PROCESS_BYTES: usize = 8 << 10;
 const BYTES_PER_ENCODED_BYTE: usize = 4;
 /// The processes of a node may use the memory of its machine divided by this number.
 const MACHINE_SHARE: usize = 4;
+/// Records keep nothing but their state in memory, and an application touches very many of them. So they have
+/// a small budget of their own, which is at most a share of the machine.
+const RECORDS_BYTES_MAX: usize = 32 << 20;
+const RECORDS_MACHINE_SHARE: usize = 16;
 /// The pause between two rounds of evictions. It is longer if a round takes long.
 const ROUND_PAUSE: Duration = Duration::from_millis(20);
 const ROUND_PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -34,6 +38,10 @@ const ROUND_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// The processes that share a limit.
 #[derive(Default)]
 pub(crate) struct MemoryBudget(Mutex<Ledger>);
+
+/// The budget that all records of a node share.
+#[derive(Default)]
+struct RecordsBudget(Arc<MemoryBudget>);
 
 #[derive(Default)]
 struct Ledger {
@@ -60,6 +68,10 @@ impl MemoryCharge {
         let node = namespace.node();
         let (budget, name, bytes_max) = match namespace.options().memory_bytes_max {
             Some(bytes_max) => (namespace.memory.clone(), &*namespace.name, bytes_max),
+            None if namespace.server.is_record => {
+                let bytes_max = RECORDS_BYTES_MAX.min(*machine::MEMORY_BYTES / RECORDS_MACHINE_SHARE);
+                (node_local::<RecordsBudget>(node).0.clone(), "records", bytes_max)
+            }
             None => (node_local::<MemoryBudget>(node), node.name(), *machine::MEMORY_BYTES / MACHINE_SHARE),
         };
         let mut ledger = budget.0.lock();

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::derived::Rejectable;
 use crate::{
     process::{
-        changes::{ComputedWrites, DerivedWrites, Effect, PendingWrite},
+        changes::{ComputedWrites, DerivedWrites, Effect, Fallback, PendingWrite},
         request::{Call, CallOutcome, Delivery, DeliveryResult, Payload},
     },
     store::{Condition, Space, Write, limits::TRANSACTION_BYTES_MAX},
@@ -25,6 +25,7 @@ pub(crate) enum Output {
     Delivered(Delivery, DeliveryResult),
     /// It is part of the commit. It is among the outputs, because its destructor is user code.
     Computed(Arc<dyn ComputedWrites>),
+    Fallback(Box<Fallback>),
 }
 
 /// The last write of a key in a batch.
@@ -79,7 +80,12 @@ impl Output {
             Output::Reply(call, outcome) => call.answer(outcome),
             Output::DirectReply(reply) => reply(Ok(())),
             Output::Effect(effect) => effect(),
-            Output::Computed(_) => {}
+            Output::Fallback(fallback) if fallback.is_used => {
+                for effect in fallback.effects {
+                    effect();
+                }
+            }
+            Output::Computed(_) | Output::Fallback(_) => {}
             Output::Delivered(delivery, result) => delivery.finish(result),
         }
     }
@@ -89,7 +95,7 @@ impl Output {
         match self {
             Output::Reply(call, _) => call.fail(reason),
             Output::DirectReply(reply) => reply(Err(reason.clone())),
-            Output::Effect(_) | Output::Computed(_) => {}
+            Output::Effect(_) | Output::Computed(_) | Output::Fallback(_) => {}
             Output::Delivered(delivery, DeliveryResult::Failed(reason)) => {
                 delivery.finish(DeliveryResult::Failed(reason));
             }
@@ -130,6 +136,13 @@ impl Batch {
 
     pub(super) fn is_empty(&self) -> bool {
         !self.is_changed && self.outputs.is_empty()
+    }
+
+    pub(super) fn fallbacks(&mut self) -> impl Iterator<Item = &mut Fallback> {
+        self.outputs.iter_mut().filter_map(|output| match output {
+            Output::Fallback(fallback) => Some(&mut **fallback),
+            _ => None,
+        })
     }
 
     /// The numbers of the calls whose replies it holds.

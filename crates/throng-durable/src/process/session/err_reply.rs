@@ -40,7 +40,7 @@ impl Session {
     /// Whether the running handler has asked for any change besides that of its state.
     pub(crate) fn has_requests(&self) -> bool {
         let is_change = |output: &Output| match output {
-            Output::Effect(_) => true,
+            Output::Effect(_) | Output::Fallback(_) => true,
             Output::Computed(writes) => writes.has_writes(),
             Output::Reply(..) | Output::DirectReply(_) | Output::Delivered(..) => false,
         };

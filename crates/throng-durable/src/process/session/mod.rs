@@ -14,6 +14,7 @@ mod copies;
 mod derived;
 mod effect_ids;
 mod err_reply;
+mod fallbacks;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -238,7 +239,9 @@ impl Session {
         let Some(mut turn) = self.turn.take() else { return };
         self.take_derived(&mut turn);
         let has_computed_writes = computed_writes(&turn.outputs).next().is_some();
-        let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty() || has_computed_writes;
+        let has_fallback = turn.outputs.iter().any(|output| matches!(output, Output::Fallback(_)));
+        let has_writes = !turn.writes.is_empty() || has_computed_writes || has_fallback;
+        let is_changed = state.is_some() || turn.is_deleted || has_writes;
         let can_conflict = computed_writes(&turn.outputs).any(|writes| writes.can_conflict());
         self.next.is_closed |= can_conflict;
         self.next.bytes += turn.computed_bytes;

@@ -85,7 +85,7 @@ impl Turn {
 
     /// Adds changes, also beyond the limit: dropping them would run user code.
     pub(crate) fn join(&mut self, changes: Changes) -> Result<(), DurableError> {
-        let Changes { writes, bytes, computed, derived, effects } = changes;
+        let Changes { writes, bytes, computed, derived, effects, fallback } = changes;
         self.writes.extend(writes);
         if derived.is_some() {
             self.derived = derived;
@@ -93,6 +93,10 @@ impl Turn {
         if let Some(computed) = computed {
             self.computed_bytes += computed.bytes();
             self.outputs.push(Output::Computed(computed));
+        }
+        if let Some(fallback) = fallback {
+            self.computed_bytes += bytes;
+            self.outputs.push(Output::Fallback(fallback));
         }
         self.outputs.extend(effects.into_iter().map(Output::Effect));
         self.write_bytes += bytes;

@@ -30,3 +30,26 @@ async fn u69_beyond_the_budget_the_longest_idle_processes_stop_and_lose_nothing(
     slow.await.unwrap();
     assert_eq!(shop.sales().await, 201);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u69_the_records_of_a_node_have_a_small_budget_of_their_own() {
+    #[derive(Clone, serde::Serialize, serde::Deserialize, throng::records::Record)]
+    #[record("notes")]
+    struct Note {
+        text: String,
+    }
+
+    let store = Store::in_memory(&Node::new("notes"));
+    let notes = throng::records::Records::<Note>::new(&store);
+    store.node().start(&notes).await.unwrap();
+    // Each counts as 1 MiB.
+    let text = "x".repeat(256 << 10);
+    let first = notes.create(Note { text: text.clone() }).await.unwrap();
+    for _ in 0..40 {
+        sleep(30 * MILLI).await;
+        notes.create(Note { text: text.clone() }).await.unwrap();
+    }
+    sleep(SECOND).await;
+    assert!((1..=32).contains(&notes.durable().count()), "{} run", notes.durable().count());
+    assert!(notes.get(first).await.unwrap().text == text);
+}

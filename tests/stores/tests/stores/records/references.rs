@@ -11,7 +11,10 @@ use throng::{
     web::HttpError,
 };
 use throng_test::advance;
-use throng_test_support::HANG;
+use throng_test_support::{
+    HANG,
+    backend::{Link, Operation},
+};
 
 use super::blog::{Article, Author, Blog, Comment, DurableArticleClient, article, cause, stop};
 use crate::site::{Kind, Site};
@@ -179,6 +182,30 @@ async fn u119_a_call_that_refers_to_a_missing_record_changes_nothing() {
     process.review(ada).idempotency_key("1").await.unwrap();
     let [(_, stored)] = blog.all_articles().await.try_into().unwrap();
     assert_eq!((stored.reviewer, stored.views), (Some(ada), 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn u119_a_commit_has_a_message_only_if_a_target_has_changed_since_it_was_read() {
+    let node = Node::new("blog");
+    let (link, store) = Link::to(&Store::in_memory(&node), &node);
+    let blog = Blog::start(&store).await;
+    let (ada, bob) = (blog.author("Ada").await, blog.author("Bob").await);
+    let id = blog.articles.create(article(bob)).await.unwrap();
+    blog.articles.via(id).favour(bob).await.unwrap();
+    assert_eq!(link.operations(Operation::Write, "throng.messages"), 0);
+
+    // Ada and her cascade go between the read of the target and the commit.
+    let read = link.hold(Operation::Get, "throng.processes");
+    let review = blog.articles.via(id).review(ada).timeout(HANG).send();
+    let read = read.await;
+    blog.authors.delete(ada).await.unwrap();
+    blog.until_quiet().await;
+    drop(read);
+    review.await.unwrap();
+    blog.until_quiet().await;
+    assert!(link.operations(Operation::Write, "throng.messages") > 0);
+    let [(_, stored)] = blog.all_articles().await.try_into().unwrap();
+    assert_eq!((stored.reviewer, stored.views), (None, 1));
 }
 
 #[tokio::test(start_paused = true)]
