@@ -61,7 +61,7 @@ fn background_steps() -> Vec<Step> {
     vec![
         Step {
             name: "instructions",
-            about: "a call, and a durable call in memory and on one voter, take no more instructions than recorded",
+            about: "a call, a durable call, a request and a saved message take no more instructions than recorded",
             needs: &[Tool::Valgrind],
             work: Work::Tests(vec![ignored_tests("costs", "").at_low_priority()]),
         },

@@ -1,4 +1,4 @@
-//! Counts the instructions of calls under callgrind, in the unoptimised build of the tests.
+//! Counts the instructions of calls, requests and saved messages under callgrind, in the unoptimised build of the tests.
 //!
 //! One thread and a paused clock make the counts independent of the machine's load. They show added work, and
 //! are no measure of speed: `cargo xtask soak --only instructions` counts an optimised build.
@@ -6,15 +6,30 @@
 
 use std::{fs, hint::black_box, path::Path, process::Command};
 
-use throng::{durable::Store, prelude::*, store::replicated};
-use throng_test::SimulatedCluster;
+use throng::{
+    Defaults,
+    durable::Store,
+    prelude::*,
+    store::replicated,
+    web::axum::{body::Body, http::Request},
+};
+use throng_test::{SimulatedCluster, TestSocket, json};
 use throng_test_support::rerun;
+use tower::ServiceExt;
 
-use crate::counter::{Counter, DurableCounterClient};
+use crate::{
+    chat,
+    counter::{Counter, DurableCounterClient},
+};
 
 /// The instructions of each kind of call, for Rust 1.95 on x86-64. Replace them after an intended change.
-const RECORDED: [(&str, u64); 3] =
-    [("a call", 18_475), ("a durable call in memory", 212_787), ("a durable call on one voter", 1_491_966)];
+const RECORDED: [(&str, u64); 5] = [
+    ("a call", 18_475),
+    ("a durable call in memory", 212_787),
+    ("a durable call on one voter", 1_491_966),
+    ("a request", 50_000),
+    ("a saved message", 2_000_000),
+];
 const WARM_UP_CALLS: u64 = 20;
 const CALLS: u64 = 200;
 
@@ -77,7 +92,33 @@ async fn run_as_child() {
     let mut cluster = SimulatedCluster::new();
     let node = cluster.start("a").await;
     let voter = replicated::open(node.cluster(), "/data", ["a"]).await.unwrap();
-    count_durable_calls(&Store::sharded(voter).open().await.unwrap()).await;
+    let store = Store::sharded(voter).open().await.unwrap();
+    count_durable_calls(&store).await;
+
+    drop(store.node().clone().with_defaults(Defaults::V0_1_5));
+    let endpoint = chat::start(&store).await;
+    count_requests(&endpoint).await;
+    count_saved_messages(&endpoint).await;
+}
+
+async fn count_requests(endpoint: &Endpoint) {
+    let request = || Request::get("/").body(Body::empty()).unwrap();
+    count(async || assert_eq!(endpoint.router().oneshot(request()).await.unwrap().status(), 200)).await;
+}
+
+/// It includes the work of both clients.
+async fn count_saved_messages(endpoint: &Endpoint) {
+    let connect = async || TestSocket::connect(endpoint, "/socket", json!({})).await.unwrap();
+    let sockets = [connect().await, connect().await];
+    let mut writer = sockets[0].join("room:lobby", json!({})).await.unwrap();
+    let mut reader = sockets[1].join("room:lobby", json!({})).await.unwrap();
+    let mut id = 0;
+    count(async || {
+        id += 1;
+        writer.push("say", json!({ "id": id, "text": "Tea at five?" })).await.assert_ok(json!(id));
+        reader.expect_broadcast("said", json!([id, "Tea at five?"])).await;
+    })
+    .await;
 }
 
 async fn count_durable_calls(store: &Store) {
@@ -87,7 +128,7 @@ async fn count_durable_calls(store: &Store) {
     count(async || counters.via(0).add().await.unwrap()).await;
 }
 
-async fn count(call: impl AsyncFn()) {
+async fn count(mut call: impl AsyncFnMut()) {
     for calls in [WARM_UP_CALLS, CALLS] {
         for _ in 0..calls {
             call().await;
