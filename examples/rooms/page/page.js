@@ -12,7 +12,7 @@ const numbers = [];
 const outbox = [];
 
 const settings = await (await fetch("/settings")).json();
-const room = new URLSearchParams(location.search).get("room") ?? settings.rooms[0];
+const room = new URLSearchParams(location.search).get("room") ?? "lobby";
 const name = (sessionStorage.name ??= `Guest ${Math.floor(100 + Math.random() * 900)}`);
 view.start(settings, room, name, { say, rename, loadEarlier });
 

@@ -12,6 +12,8 @@ mod channel;
 mod room;
 mod routes;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use throng::app::{App, Config, Part};
 use throng::web::axum::routing::get;
@@ -30,7 +32,7 @@ pub struct Services {
 /// The section `[app]` of `config/default.toml`.
 #[derive(Clone, Serialize, Deserialize)]
 struct Settings {
-    rooms: Vec<String>,
+    rooms: BTreeSet<String>,
     name_chars_max: usize,
     text_chars_max: usize,
     page_size: usize,
