@@ -23,6 +23,11 @@ pub(crate) const EXAMPLE: &str = r##"A scenario:
   every = "5s"
   broadcast = "new_message"
 
+  [[client.request]]
+  name = "history"
+  path = "/rooms/{client % 10}/messages"
+  every = "30s"
+
 A scenario for a live view. Each client loads the page, and joins its view:
 
   url = "ws://127.0.0.1:4000/live/websocket"
@@ -54,6 +59,9 @@ pub(crate) struct LoadArgs {
     /// Permits load on this host of the URL. Without it, the URL has to have a loopback address.
     #[arg(long, value_name = "HOST")]
     allow_host: Option<String>,
+    /// Repeats the scenario with more or fewer clients, and prints the most at which it passes.
+    #[arg(long)]
+    find_limit: bool,
 }
 
 pub(crate) fn run(cli: &Cli, args: &LoadArgs) -> ExitCode {
@@ -67,6 +75,7 @@ pub(crate) fn run(cli: &Cli, args: &LoadArgs) -> ExitCode {
     options.report.clone_from(&args.report);
     options.url.clone_from(&args.url);
     options.allowed_host.clone_from(&args.allow_host);
+    options.finds_limit = args.find_limit;
     options.is_json = cli.json;
     throng_load::run(&options)
 }

@@ -10,6 +10,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
+    thread,
     time::{Duration, Instant},
 };
 
@@ -17,10 +18,11 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::{
     login,
-    outcome::{Invalid, SPARE_DESCRIPTORS, Verdict},
+    outcome::{Invalid, Outcome, SPARE_DESCRIPTORS, Verdict},
     output::{html, json, table},
-    run::{TIMEOUT, exhaustion},
-    scenario::{self, Scenario},
+    run::{Progress, TIMEOUT, descriptors, exhaustion},
+    scenario::{self, Scenario, Stages},
+    search::{Capacity, Search},
     text,
 };
 
@@ -40,6 +42,8 @@ pub struct Options {
     pub report: Option<PathBuf>,
     /// Whether to print JSON instead of a table.
     pub is_json: bool,
+    /// Whether to repeat the scenario with more or fewer clients, to find the most at which it passes.
+    pub finds_limit: bool,
 }
 
 /// Why there are no figures.
@@ -71,35 +75,79 @@ pub fn run(options: &Options) -> ExitCode {
 }
 
 fn try_run(options: &Options) -> Result<Verdict, Refusal> {
-    let system = |error: io::Error| Refusal::Invalid(Invalid::System(error.to_string()));
-    let scenario = scenario::read(&options.scenario, options.url.as_deref(), options.allowed_host.as_deref());
-    let mut scenario = scenario.map_err(Refusal::Mistake)?;
+    let mut scenario = read(options, None)?;
     options.report.iter().try_for_each(|report| check_report(report, &scenario.files))?;
     check_machine(&scenario)?;
     let is_interrupted = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
         signal_hook::flag::register(signal, is_interrupted.clone()).map_err(system)?;
     }
-    let mut status = StatusLine::new();
-    log_in(&mut scenario, &is_interrupted, &mut status)?;
-    let duration = scenario.stages.duration();
-    let outcome = crate::run::run(&scenario, &is_interrupted, &mut |progress| {
-        status.show(&table::progress(progress, duration))
-    });
-    drop(status);
-    let outcome = outcome.map_err(system)?;
-
+    if options.finds_limit {
+        return find_limit(options, &scenario.stages, &is_interrupted);
+    }
+    let outcome = measure(&mut scenario, &is_interrupted)?;
     let figures = if options.is_json { json::line(&outcome) } else { table::table(&outcome) };
+    write_results(options, &figures, &outcome)?;
+    Ok(outcome.verdict())
+}
+
+/// The results are those of the highest run that has passed, or else of the last run.
+fn find_limit(options: &Options, stages: &Stages, is_interrupted: &AtomicBool) -> Result<Verdict, Refusal> {
+    let mut search = Search::new(stages.clients_max(), Search::WIDE_STEP);
+    let mut clients = stages.clients_max();
+    let mut best = None;
+    let mut verdict = Verdict::Passed;
+    let outcome = loop {
+        let mut scenario = read(options, Some(stages.scaled_to(clients)))?;
+        let outcome = measure(&mut scenario, is_interrupted)?;
+        let _ = writeln!(io::stderr(), "{}", table::summary(&outcome));
+        let has_passed = outcome.verdict() == Verdict::Passed;
+        search.record(clients, has_passed);
+        if !has_passed {
+            verdict = outcome.verdict();
+        }
+        let next = search.next_clients().filter(|_| !is_interrupted.load(Relaxed));
+        match next {
+            Some(next) => clients = next,
+            None if has_passed => break outcome,
+            None => break best.unwrap_or(outcome),
+        }
+        if has_passed {
+            best = Some(outcome);
+        }
+        thread::sleep(Search::PAUSE);
+    };
+    // If the lowest run that has not passed was invalid, the server may sustain more.
+    let limit = Capacity { clients: search.highest_passed(), is_exact: verdict != Verdict::Invalid };
+    let figures = if options.is_json { json::limit(&outcome, limit) } else { table::limit(&outcome, limit) };
+    write_results(options, &figures, &outcome)?;
+    Ok(if limit.is_exact { outcome.verdict() } else { Verdict::Invalid })
+}
+
+fn read(options: &Options, stages: Option<Stages>) -> Result<Scenario, Refusal> {
+    scenario::read(&options.scenario, options.url.as_deref(), options.allowed_host.as_deref(), stages)
+        .map_err(Refusal::Mistake)
+}
+
+fn measure(scenario: &mut Scenario, is_interrupted: &AtomicBool) -> Result<Outcome, Refusal> {
+    let mut status = StatusLine::new();
+    log_in(scenario, is_interrupted, &mut status)?;
+    let duration = scenario.stages.duration();
+    let mut show = |progress: &Progress| status.show(&table::progress(progress, duration));
+    crate::run::run(scenario, is_interrupted, &mut show).map_err(system)
+}
+
+fn write_results(options: &Options, figures: &str, outcome: &Outcome) -> Result<(), Refusal> {
     let printed = io::stdout().write_all(figures.as_bytes());
     if let Some(path) = &options.report {
         let name = options.scenario.file_name().unwrap_or_default().to_string_lossy();
-        fs::write(path, html::page(&name, &outcome)).map_err(|error| cannot_write(path, &error))?;
+        fs::write(path, html::page(&name, outcome)).map_err(|error| cannot_write(path, &error))?;
     }
     match printed {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
             Err(cannot_write("standard output".as_ref(), &error))
         }
-        _ => Ok(outcome.verdict()),
+        _ => Ok(()),
     }
 }
 
@@ -120,7 +168,7 @@ fn check_report(report: &Path, inputs: &[PathBuf]) -> Result<(), Refusal> {
 }
 
 fn check_machine(scenario: &Scenario) -> Result<(), Refusal> {
-    let clients = scenario.clients.len();
+    let clients = descriptors(scenario);
     let needed = (clients + SPARE_DESCRIPTORS) as u64;
     if rlimit::increase_nofile_limit(u64::MAX).is_ok_and(|limit| limit < needed) {
         return Err(Refusal::Invalid(Invalid::NoDescriptors { clients }));
@@ -157,6 +205,10 @@ fn log_in(
         result.map_err(Refusal::Mistake)?;
     }
     Ok(())
+}
+
+fn system(error: io::Error) -> Refusal {
+    Refusal::Invalid(Invalid::System(error.to_string()))
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> Refusal {

@@ -34,6 +34,7 @@ mod response;
 mod run;
 mod scenario;
 mod schedule;
+mod search;
 mod target;
 mod text;
 #[cfg(feature = "workloads")]
@@ -45,4 +46,5 @@ pub use crate::command::{Options, run};
 pub use crate::workload::{
     cli::{measure as measure_workload, run as run_workload},
     live::ClickingClients,
+    trial::{Second, Trial, TrialStage, highest_load, processor_time},
 };

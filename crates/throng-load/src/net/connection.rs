@@ -41,6 +41,8 @@ pub(super) enum Purpose {
     SlowSocket,
     /// One HTTP request.
     Page,
+    /// HTTP requests, one after the other.
+    Requests,
 }
 
 /// Why a connection ended that the generator did not cut.
@@ -195,11 +197,11 @@ pub(super) fn request(
     .into_bytes()
 }
 
-pub(super) fn page_request(target: &Target, path: &str, cookies: &[String]) -> Vec<u8> {
+pub(super) fn get_request(target: &Target, path: &str, accept: &str, cookies: &[String]) -> Vec<u8> {
     let path = &target.page_url(path)[Position::BeforePath..Position::AfterQuery];
     let host = &target.authority;
     let cookies = cookie_header(cookies);
-    format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nAccept: text/html\r\n{cookies}\r\n").into_bytes()
+    format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nAccept: {accept}\r\n{cookies}\r\n").into_bytes()
 }
 
 fn cookie_header(cookies: &[String]) -> String {

@@ -48,7 +48,7 @@ const HEARTBEAT: &[u8] = br#"[null,"hb","phoenix","heartbeat",{}]"#;
 
 /// A part of a workload, which handles the events of the connections.
 pub(crate) trait Phase {
-    /// Called with the response to [`Net::load`]. The client has no connection then.
+    /// Called with the response to [`Net::get`], or to [`Net::load`], whose connection has ended then.
     fn loaded(&mut self, _net: &mut Net, _id: usize, _response: &Response, _now: Instant) {}
 
     /// Called when a client's socket has opened.
@@ -162,7 +162,23 @@ impl Net {
 
     /// Requests a page for a client that has no connection.
     pub(crate) fn load(&mut self, id: usize, path: &str, cookies: &[String]) -> io::Result<()> {
-        self.begin(id, connection::page_request(self.target(id), path, cookies), Purpose::Page)
+        self.begin(id, connection::get_request(self.target(id), path, "text/html", cookies), Purpose::Page)
+    }
+
+    /// Sends a request on a connection that awaits no response, or else on a new one. It stays open.
+    pub(crate) fn get(&mut self, id: usize, path: &str, cookies: &[String]) -> io::Result<()> {
+        let request = connection::get_request(self.target(id), path, "*/*", cookies);
+        let Some(Some(connection)) = self.connections.get_mut(id) else {
+            return self.begin(id, request, Purpose::Requests);
+        };
+        if let Err(error) = connection.write(&request) {
+            self.broken.push((id, lost(&error)));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn is_connected(&self, id: usize) -> bool {
+        matches!(self.connections.get(id), Some(Some(_)))
     }
 
     /// Sends a text message from a client.
@@ -378,8 +394,8 @@ impl Net {
         let generation = self.generations[id];
         let mut used = 0;
         let Some(connection) = &mut self.connections[id] else { return Ok(0) };
-        if connection.purpose == Purpose::Page {
-            return self.take_page(id, bytes, phase, now);
+        if let purpose @ (Purpose::Page | Purpose::Requests) = connection.purpose {
+            return self.take_response(id, purpose, bytes, phase, now);
         }
         if connection.state != State::Open {
             let Some(length) = connection::answer(bytes)? else { return Ok(0) };
@@ -398,9 +414,10 @@ impl Net {
         Ok(used)
     }
 
-    fn take_page(
+    fn take_response(
         &mut self,
         id: usize,
+        purpose: Purpose,
         bytes: &[u8],
         phase: &mut impl Phase,
         now: Instant,
@@ -409,7 +426,9 @@ impl Net {
             Err(ResponseError::Incomplete) => return Ok(0),
             parsed => parsed.map_err(|error| Ended::Lost(error.to_string()))?,
         };
-        self.cut(id);
+        if purpose == Purpose::Page {
+            self.cut(id);
+        }
         phase.loaded(self, id, &response, now);
         Ok(bytes.len())
     }

@@ -5,16 +5,27 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 
 use super::QUANTILES;
-use crate::{outcome::Outcome, run::Latency};
+use crate::{outcome::Outcome, run::Latency, search::Capacity};
 
 const FORMAT: u32 = 1;
 
 pub(crate) fn line(outcome: &Outcome) -> String {
+    format!("{}\n", figures(outcome))
+}
+
+/// The result of a search, with the figures of one of its runs.
+pub(crate) fn limit(outcome: &Outcome, limit: Capacity) -> String {
+    let mut figures = figures(outcome);
+    figures["limit"] = json!({ "clients": limit.clients, "exact": limit.is_exact });
+    format!("{figures}\n")
+}
+
+fn figures(outcome: &Outcome) -> Value {
     let Outcome { figures, generator, .. } = outcome;
     let checks = outcome.checks.iter().map(
         |check| json!({ "threshold": check.threshold, "found": check.found, "passed": check.has_passed }),
     );
-    let line = json!({
+    json!({
         "format": FORMAT,
         "verdict": outcome.verdict().word(),
         "invalid": outcome.invalid.as_ref().map(ToString::to_string),
@@ -30,8 +41,7 @@ pub(crate) fn line(outcome: &Outcome) -> String {
         "latency_ms": Map::from_iter(figures.latencies.iter().map(latency)),
         "thresholds": Vec::from_iter(checks),
         "generator": { "delay_ms": millis(generator.delay), "cpu_share": generator.cpu_share, "peak_bytes": generator.peak_bytes },
-    });
-    format!("{line}\n")
+    })
 }
 
 fn latency(Latency { name, total, .. }: &Latency) -> (String, Value) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{QUANTILES, latency_cells, totals};
-use crate::{outcome::Outcome, run::Progress, text::count};
+use crate::{outcome::Outcome, run::Progress, search::Capacity, text::count};
 
 pub(crate) fn progress(Progress { elapsed, clients, total }: &Progress, duration: Duration) -> String {
     if *elapsed > duration {
@@ -18,6 +18,29 @@ pub(crate) fn progress(Progress { elapsed, clients, total }: &Progress, duration
         count(total.pushes),
         count(total.errors),
     )
+}
+
+/// One line about a run of a search.
+pub(crate) fn summary(outcome: &Outcome) -> String {
+    let mut parts = vec![outcome.verdict().word().to_owned()];
+    let failed = outcome.checks.iter().filter(|check| !check.has_passed);
+    parts.extend(failed.map(|check| format!("{} ({})", check.threshold, check.found)));
+    parts.extend(outcome.figures.sorted_reasons().first().map(|(reason, _)| (*reason).to_owned()));
+    parts.extend(outcome.invalid.as_ref().map(ToString::to_string));
+    format!("{} clients: {}", count(outcome.planned_clients as u64), parts.join("; "))
+}
+
+/// The result of a search, after the table of one of its runs.
+pub(crate) fn limit(outcome: &Outcome, limit: Capacity) -> String {
+    let clients = count(limit.clients as u64);
+    let conclusion = match limit {
+        Capacity { clients: 0, .. } => "No run has passed.".to_owned(),
+        Capacity { is_exact: true, .. } => format!("The limit is {clients} clients."),
+        Capacity { is_exact: false, .. } => {
+            format!("The limit is at least {clients} clients: the run with more clients was invalid.")
+        }
+    };
+    format!("{}{conclusion}\n", table(outcome))
 }
 
 pub(crate) fn table(outcome: &Outcome) -> String {

@@ -19,7 +19,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(5);
 #[derive(Clone, Default)]
 pub(super) struct Client {
     pub(super) state: State,
-    /// It changes when the client arrives or leaves, which ends the scheduled pushes.
+    /// It changes when the client arrives or leaves, which ends the scheduled pushes and requests.
     pub(super) stay: u32,
     /// It changes with the state, which ends the scheduled timeout or backoff.
     pub(super) step: u32,
@@ -59,7 +59,7 @@ impl Run<'_> {
             self.leavers.push_back((self.pushes.next_id(), client));
             return self.leave_if_done(net, client);
         }
-        self.schedule_pushes(client, due);
+        self.schedule_client(client, due);
         if self.clients[client].state == State::Absent {
             self.clients[client].held = Some(Vec::new());
             self.connect(net, client, due);

@@ -39,7 +39,7 @@ pub(crate) struct Latency {
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Counts {
-    /// Connections, joins, pushes, and losses of a connection. Each can be one error.
+    /// Connections, joins, pushes, requests, and losses of a connection. Each can be one error.
     pub(crate) attempts: u64,
     pub(crate) pushes: u64,
     pub(crate) deliveries: u64,

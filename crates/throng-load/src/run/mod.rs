@@ -4,6 +4,7 @@ mod clients;
 mod figures;
 mod pushes;
 mod reasons;
+mod requests;
 mod topics;
 
 use std::{
@@ -15,7 +16,8 @@ use std::{
 
 pub(crate) use self::figures::{Clients, Counts, Figures, Latency};
 pub(crate) use self::reasons::exhaustion;
-use self::{clients::Client, pushes::Pushes, topics::Topics};
+pub(crate) use self::requests::descriptors;
+use self::{clients::Client, pushes::Pushes, requests::Requests, topics::Topics};
 use crate::{
     histogram::Histogram,
     net::{Ended, Message, Net, Phase},
@@ -52,6 +54,16 @@ enum Action {
         stay: u32,
         index: usize,
     },
+    Request {
+        client: usize,
+        stay: u32,
+        index: usize,
+    },
+    /// The timeout of the request with this due time.
+    EndRequest {
+        connection: usize,
+        due: Instant,
+    },
     Report,
 }
 
@@ -75,6 +87,7 @@ struct Run<'a> {
     leavers: VecDeque<(u64, usize)>,
     topics: Topics,
     pushes: Pushes<'a>,
+    requests: Requests<'a>,
     figures: Figures,
     input_delay: Histogram,
     has_ended: bool,
@@ -96,7 +109,11 @@ pub(crate) fn run(
         kind.topic.text(variables)
     };
     let topics = Topics::new((0..clients).map(topic));
-    let mut net = Net::new(&scenario.target)?.with_clients(clients, scenario.heartbeat, TIMEOUT);
+    let mut net = Net::new(&scenario.target)?.with_targets(&scenario.other_targets).with_clients(
+        clients,
+        scenario.heartbeat,
+        TIMEOUT,
+    );
     let process = Process::own();
     let start = Instant::now();
     let cpu_before = process.cpu().ok();
@@ -111,6 +128,7 @@ pub(crate) fn run(
         leavers: VecDeque::new(),
         topics,
         pushes: Pushes::new(),
+        requests: Requests::new(clients),
         figures: Figures::new(start, duration, &scenario.latencies),
         input_delay: Histogram::default(),
         has_ended: false,
@@ -152,6 +170,28 @@ impl Run<'_> {
         }
     }
 
+    /// Starts a client's pushes and requests. The golden ratio spreads any number of clients evenly over an
+    /// interval.
+    fn schedule_client(&mut self, client: usize, start: Instant) {
+        const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
+        let stay = self.clients[client].stay;
+        let (kind, _) = self.scenario.client(client);
+        let pushes = kind.pushes.iter().enumerate();
+        let pushes = pushes.map(|(index, push)| (push.every, Action::Push { client, stay, index }));
+        let requests = kind.requests.iter().enumerate();
+        let requests =
+            requests.map(|(index, request)| (request.every, Action::Request { client, stay, index }));
+        for (number, (every, action)) in (1..).zip(pushes.chain(requests)) {
+            let share = (client as f64 * GOLDEN_RATIO + f64::from(number) * std::f64::consts::SQRT_2).fract();
+            self.schedule_after(start, every.mul_f64(share), action);
+        }
+    }
+
+    /// The interval passes at the pace of the stages.
+    fn schedule_after(&mut self, time: Instant, interval: Duration, action: Action) {
+        self.schedule.add(self.start + self.scenario.stages.after(time - self.start, interval), action);
+    }
+
     fn act(&mut self, net: &mut Net, action: Action, due: Instant, now: Instant) {
         match action {
             Action::EndInterval => {
@@ -169,8 +209,16 @@ impl Run<'_> {
             Action::Push { client, stay, index } if !self.has_ended && self.clients[client].stay == stay => {
                 let kind = &self.scenario.client(client).0.pushes[index];
                 self.push(net, client, kind, due, now);
-                self.schedule.add(due + kind.every, action);
+                self.schedule_after(due, kind.every, action);
             }
+            Action::Request { client, stay, index }
+                if !self.has_ended && self.clients[client].stay == stay =>
+            {
+                let kind = &self.scenario.client(client).0.requests[index];
+                self.request(net, client, kind, due);
+                self.schedule_after(due, kind.every, action);
+            }
+            Action::EndRequest { connection, due } => self.expire_request(net, connection, due),
             Action::Report => {
                 (self.report)(&Progress {
                     elapsed: due - self.start,
@@ -179,14 +227,21 @@ impl Run<'_> {
                 });
                 self.schedule.add(due + Duration::from_secs(1), action);
             }
-            Action::ChangeClients { .. } | Action::EndStep { .. } | Action::Push { .. } => {}
+            Action::ChangeClients { .. }
+            | Action::EndStep { .. }
+            | Action::Push { .. }
+            | Action::Request { .. } => {}
         }
     }
 }
 
 impl Phase for Run<'_> {
-    fn loaded(&mut self, net: &mut Net, client: usize, response: &Response, now: Instant) {
-        self.take_page(net, client, response, now);
+    fn loaded(&mut self, net: &mut Net, id: usize, response: &Response, now: Instant) {
+        if id < self.clients.len() {
+            self.take_page(net, id, response, now);
+        } else {
+            self.take_response(id, response, now);
+        }
     }
 
     fn opened(&mut self, net: &mut Net, client: usize, now: Instant) {
@@ -204,8 +259,12 @@ impl Phase for Run<'_> {
         }
     }
 
-    fn ended(&mut self, net: &mut Net, client: usize, how: Ended, now: Instant) {
-        self.fail(net, client, &reasons::end(&how), now);
+    fn ended(&mut self, net: &mut Net, id: usize, how: Ended, now: Instant) {
+        if id < self.clients.len() {
+            self.fail(net, id, &reasons::end(&how), now);
+        } else {
+            self.lose_connection(net, id, &reasons::end(&how));
+        }
     }
 
     fn tick(&mut self, net: &mut Net, now: Instant) -> Option<Instant> {
@@ -224,8 +283,8 @@ impl Phase for Run<'_> {
         if self.is_interrupted.load(Relaxed) {
             self.invalid = Some(Invalid::Interrupted);
         }
-        let is_done =
-            self.invalid.is_some() || self.has_ended && self.attempts == 0 && self.pushes.is_empty();
+        let is_idle = self.attempts == 0 && self.pushes.is_empty() && self.requests.is_empty();
+        let is_done = self.invalid.is_some() || self.has_ended && is_idle;
         self.schedule.next_due().filter(|_| !is_done).map(|due| due.min(now + TURN_MAX))
     }
 }

@@ -10,7 +10,7 @@ use std::{
 
 use memchr::memmem::Finder;
 
-use super::{Action, Run, TIMEOUT, clients::State, reasons, topics::Receipts};
+use super::{Run, TIMEOUT, clients::State, reasons, topics::Receipts};
 use crate::{
     net::{Message, Net},
     scenario::PushKind,
@@ -74,17 +74,6 @@ impl<'a> Pushes<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Starts a client's pushes. The golden ratio spreads any number of clients evenly over an interval.
-    pub(super) fn schedule_pushes(&mut self, client: usize, start: Instant) {
-        const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
-        let stay = self.clients[client].stay;
-        for (index, kind) in self.scenario.client(client).0.pushes.iter().enumerate() {
-            let share =
-                (client as f64 * GOLDEN_RATIO + (index + 1) as f64 * std::f64::consts::SQRT_2).fract();
-            self.schedule.add(start + kind.every.mul_f64(share), Action::Push { client, stay, index });
-        }
-    }
-
     pub(super) fn push(
         &mut self,
         net: &mut Net,

@@ -55,6 +55,17 @@ impl<'a> Field<'a> {
         })
     }
 
+    /// A number that may have a fraction.
+    pub(super) fn factor(&self, max: f64) -> Result<f64, Mistake> {
+        let number = match self.value {
+            DeValue::Float(number) => number.as_str().parse().ok(),
+            _ => self.number(0..=u64::MAX).ok().map(|number| number as f64),
+        };
+        number
+            .filter(|number| (0.0..=max).contains(number))
+            .ok_or_else(|| self.mistake(format!("has to be a number from 0 to {max}, without quotes")))
+    }
+
     pub(super) fn duration(&self, range: RangeInclusive<Duration>) -> Result<Duration, Mistake> {
         match self.value.as_str().and_then(text::parse_duration) {
             None => Err(self.mistake(r#"has to be a time with a unit, in quotes: "500ms", "30s" or "5m""#)),

@@ -10,7 +10,7 @@ use std::{
 use serde_json::Value;
 
 use super::{
-    ClientPlan, Scenario, Variables, kinds_by_weight,
+    ClientPlan, Scenario, Stages, Variables, kinds_by_weight,
     lines::{Lines, NOT_UTF8},
     parse::{Surroundings, parse},
 };
@@ -19,8 +19,13 @@ use crate::{target::Target, text};
 const SCENARIO_MIB_MAX: u64 = 16;
 const DATA_MIB_MAX: u64 = 1_024;
 
-/// `url` replaces that of the scenario.
-pub(crate) fn read(path: &Path, url: Option<&str>, allowed_host: Option<&str>) -> Result<Scenario, String> {
+/// `url` and `stages` replace those of the scenario.
+pub(crate) fn read(
+    path: &Path,
+    url: Option<&str>,
+    allowed_host: Option<&str>,
+    stages: Option<Stages>,
+) -> Result<Scenario, String> {
     let target = url
         .map(|url| Target::parse(url, allowed_host))
         .transpose()
@@ -30,6 +35,9 @@ pub(crate) fn read(path: &Path, url: Option<&str>, allowed_host: Option<&str>) -
     let surroundings = Surroundings { target, allowed_host, variable: &|name| env::var(name).ok() };
     let (mut scenario, data) =
         parse(&text, surroundings).map_err(|mistake| at(mistake.offset, mistake.message))?;
+    if let Some(stages) = stages {
+        scenario.stages = stages;
+    }
     let kinds = kinds_by_weight(scenario.kinds.iter().map(|kind| kind.weight).collect());
     let plan = |(client, kind)| ClientPlan { kind, variables: Variables { client, ..Variables::default() } };
     scenario.clients = (1..).zip(kinds).take(scenario.stages.clients_max()).map(plan).collect();

@@ -12,7 +12,7 @@ use std::{path::PathBuf, time::Duration};
 
 pub(crate) use self::{
     file::read,
-    stages::Stages,
+    stages::{CLIENTS_MAX, Stage, Stages},
     template::{Template, Variables},
     threshold::{Limit, Threshold},
 };
@@ -25,6 +25,8 @@ pub(crate) const JOIN: usize = 1;
 #[derive(Debug)]
 pub(crate) struct Scenario {
     pub(crate) target: Target,
+    /// Further nodes of the server. The clients take all nodes in turn.
+    pub(crate) other_targets: Vec<Target>,
     pub(crate) stages: Stages,
     pub(crate) thresholds: Vec<Threshold>,
     /// The `[[client]]` tables.
@@ -53,6 +55,7 @@ pub(crate) struct ClientKind {
     pub(crate) topic: Template,
     pub(crate) join_params: Template,
     pub(crate) pushes: Vec<PushKind>,
+    pub(crate) requests: Vec<RequestKind>,
 }
 
 /// A `POST` to the target before the run, whose response a client uses as `{login}`.
@@ -85,6 +88,16 @@ pub(crate) struct PushKind {
     pub(crate) broadcast: Option<Broadcast>,
 }
 
+/// A `GET` that a client repeats.
+#[derive(Debug)]
+pub(crate) struct RequestKind {
+    pub(crate) name: String,
+    pub(crate) path: Template,
+    pub(crate) every: Duration,
+    /// The index of the latency of its responses.
+    pub(crate) response: usize,
+}
+
 #[derive(Debug)]
 pub(crate) struct Broadcast {
     pub(crate) event: String,
@@ -105,6 +118,7 @@ impl ClientKind {
         let own = params.chain(&self.token).chain([&self.topic, &self.join_params]);
         own.chain(self.login.iter().map(|login| &login.body))
             .chain(self.pushes.iter().map(|push| &push.payload))
+            .chain(self.requests.iter().map(|request| &request.path))
     }
 }
 

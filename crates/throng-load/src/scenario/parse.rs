@@ -6,13 +6,14 @@ use serde_json::Value;
 use toml::de::{DeTable, DeValue};
 
 use super::{
-    Broadcast, ClientKind, Login, LoginEncoding, PushKind, Scenario, Stages, Template, Threshold, Variables,
+    Broadcast, CLIENTS_MAX, ClientKind, Login, LoginEncoding, PushKind, RequestKind, Scenario, Stage, Stages,
+    Template, Threshold, Variables,
     fields::{Field, Mistake, Table},
     template::Scope,
 };
 use crate::{net::HEARTBEAT_INTERVAL, target::Target};
 
-const CLIENTS_MAX: u64 = 1_000_000;
+const PACE_MAX: f64 = 100.0;
 /// Every run has an end (J34).
 const DURATION_MAX: Duration = Duration::from_secs(24 * 3_600);
 const MILLISECOND: Duration = Duration::from_millis(1);
@@ -80,6 +81,7 @@ pub(super) fn parse(
     let time = |key, least| top.optional(key, |field| field.duration(least..=DURATION_MAX));
     let scenario = Scenario {
         target,
+        other_targets: Vec::new(),
         stages,
         thresholds: thresholds(&top, &latencies)?,
         kinds,
@@ -95,12 +97,12 @@ pub(super) fn parse(
 
 fn stages(field: Field<'_>) -> Result<Stages, Mistake> {
     let stage = |field: Field<'_>| {
-        let stage = field.table(&["clients", "over"])?;
-        let clients = stage.require("clients", "clients = 100")?.number(0..=CLIENTS_MAX)?;
-        Ok((
-            clients as usize,
-            stage.require("over", r#"over = "10s""#)?.duration(Duration::ZERO..=DURATION_MAX)?,
-        ))
+        let stage = field.table(&["clients", "over", "pace"])?;
+        Ok(Stage {
+            clients: stage.require("clients", "clients = 100")?.number(0..=CLIENTS_MAX as u64)? as usize,
+            over: stage.require("over", r#"over = "10s""#)?.duration(Duration::ZERO..=DURATION_MAX)?,
+            pace: stage.optional("pace", |field| field.factor(PACE_MAX))?.unwrap_or(1.0),
+        })
     };
     match Stages(field.items().into_iter().map(stage).collect::<Result<_, _>>()?) {
         stages if stages.clients_max() == 0 => Err(field.mistake("needs a stage with clients")),
@@ -135,7 +137,7 @@ fn thresholds(top: &Table<'_>, latencies: &[String]) -> Result<Vec<Threshold>, M
 }
 
 fn client(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> Result<ClientKind, Mistake> {
-    let client = field.table(&["weight", "login", "params", "token", "join", "page", "push"])?;
+    let client = field.table(&["weight", "login", "params", "token", "join", "page", "push", "request"])?;
     let login = client.optional("login", |field| login(field, scope))?;
     let scope = &Scope { has_login: login.is_some(), ..*scope };
     let is_live = client.get("page").is_some();
@@ -144,7 +146,7 @@ fn client(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> R
     let param = |field: Field<'_>| Ok((field.key.to_owned(), Template::of_text(field, scope)?));
     let push_scope = Scope { is_push: true, ..*scope };
     Ok(ClientKind {
-        weight: client.optional("weight", |field| field.number(0..=CLIENTS_MAX))?.unwrap_or(1),
+        weight: client.optional("weight", |field| field.number(0..=CLIENTS_MAX as u64))?.unwrap_or(1),
         login,
         params: params.into_iter().map(param).collect::<Result<_, _>>()?,
         token: client.optional("token", |field| Template::of_text(field, scope))?,
@@ -155,6 +157,11 @@ fn client(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> R
             .items("push")
             .into_iter()
             .map(|field| push(field, is_live, &push_scope, latencies))
+            .collect::<Result<_, _>>()?,
+        requests: client
+            .items("request")
+            .into_iter()
+            .map(|field| request(field, scope, latencies))
             .collect::<Result<_, _>>()?,
     })
 }
@@ -217,17 +224,8 @@ fn push(
     } else {
         push.require("event", r#"event = "new_message""#)?
     };
-    let name = push.get("name").unwrap_or(event);
-    if name.text()?.is_empty()
-        || name.text()?.contains(|letter: char| !letter.is_alphanumeric() && !"_-:/".contains(letter))
-        || ["connect", "join", "errors", "lost"].contains(&name.text()?)
-    {
-        return Err(name.mistake(
-            "is not a valid metric name: give the push a `name` of letters, digits, - \
-             and _, but not connect, join, errors or lost",
-        ));
-    }
-    let (name, payload) = (name.text()?, json(&push, "payload", scope)?);
+    let name = metric_name(push.get("name").unwrap_or(event), "push")?;
+    let payload = json(&push, "payload", scope)?;
     let flag = |key| Ok(push.optional(key, |field| field.flag())?.unwrap_or(true));
     let reply = flag("reply")?.then(|| index_of(name.to_owned(), latencies));
     let broadcast = push.optional("broadcast", |field| {
@@ -252,6 +250,35 @@ fn push(
     Ok(PushKind { name: name.to_owned(), event, payload, click, every, reply, broadcast })
 }
 
+fn request(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> Result<RequestKind, Mistake> {
+    let request = field.table(&["name", "path", "every"])?;
+    let name = metric_name(request.require("name", r#"name = "history""#)?, "request")?;
+    let path = request.require("path", r#"path = "/messages""#)?;
+    if !path.text()?.starts_with('/') {
+        return Err(path.mistake(r#"has to be a path on the server of `url`, such as "/messages""#));
+    }
+    Ok(RequestKind {
+        name: name.to_owned(),
+        path: Template::of_text(path, scope)?,
+        every: request.require("every", r#"every = "5s""#)?.duration(MILLISECOND..=DURATION_MAX)?,
+        response: index_of(name.to_owned(), latencies),
+    })
+}
+
+fn metric_name<'a>(field: Field<'a>, owner: &str) -> Result<&'a str, Mistake> {
+    let name = field.text()?;
+    if name.is_empty()
+        || name.contains(|letter: char| !letter.is_alphanumeric() && !"_-:/".contains(letter))
+        || ["connect", "join", "errors", "lost"].contains(&name)
+    {
+        return Err(field.mistake(format!(
+            "is not a valid metric name: give the {owner} a `name` of letters, digits, - \
+             and _, but not connect, join, errors or lost"
+        )));
+    }
+    Ok(name)
+}
+
 fn clicked_id(field: Field<'_>, is_live: bool) -> Result<String, Mistake> {
     if !is_live {
         return Err(field.mistake(r#"needs a client of a live view, as in: page = "/board""#));
@@ -264,7 +291,7 @@ fn json(table: &Table<'_>, key: &str, scope: &Scope<'_>) -> Result<Template, Mis
     Ok(table.optional(key, |field| Template::of_json(field, scope))?.unwrap_or_else(|| Template::fixed("{}")))
 }
 
-/// Pushes of the same name share their figures.
+/// Pushes and requests of the same name share their figures.
 fn index_of(name: String, latencies: &mut Vec<String>) -> usize {
     latencies.iter().position(|known| *known == name).unwrap_or_else(|| {
         latencies.push(name);
@@ -293,6 +320,11 @@ event = "new_message"
 payload.body = "{stamp}"
 every = "5s"
 broadcast = "new_message"
+
+[[client.request]]
+name = "history"
+path = "/messages"
+every = "9s"
 "#;
 
     fn parsed(text: &str) -> Result<Scenario, Mistake> {
@@ -339,6 +371,12 @@ broadcast = "new_message"
             ("every", "evry", 15, "`evry` is unknown; the keys of `push` are name, event"),
             ("\"5s\"", "\"0s\"", 15, "from 1 ms"),
             ("{stamp}", "hello", 16, "needs a stamp"),
+            (r#"over="30s""#, r#"over="30s", pace=-0.5"#, 3, "from 0 to 100"),
+            (r#"over="30s""#, r#"over="30s", pace=nan"#, 3, "from 0 to 100"),
+            ("% 10", "/ 0", 9, "above 0"),
+            ("\"history\"", "\"lost\"", 19, "give the request a `name`"),
+            ("/messages", "http://secret/", 20, "path on the server"),
+            ("/messages", "/{id}", 20, "payload of a push"),
         ] {
             let text = SCENARIO.replacen(right, wrong, 1);
             let Mistake { offset, message } = parsed(&text).unwrap_err();

@@ -43,6 +43,10 @@ enum Placeholder {
     Client {
         modulus: Option<u64>,
     },
+    /// The number of the client's group, from 1.
+    Group {
+        size: u64,
+    },
     Id,
     Stamp,
     /// The path of a field, with dots.
@@ -197,6 +201,7 @@ impl Template {
                 Placeholder::Client { modulus } => {
                     Cow::Owned((variables.client % modulus.unwrap_or(u64::MAX)).into())
                 }
+                Placeholder::Group { size } => Cow::Owned(variables.client.div_ceil(*size).into()),
                 Placeholder::Id => Cow::Owned(id.into()),
                 Placeholder::Stamp => Cow::Owned(stamp.into()),
                 Placeholder::Data(path) => {
@@ -282,13 +287,17 @@ fn split(mut text: &str, scope: &Scope<'_>) -> Result<Vec<Part>, String> {
 }
 
 fn placeholder(name: &str, scope: &Scope<'_>) -> Result<Placeholder, String> {
-    let (head, rest) = name.split_at(name.find(['.', '%']).unwrap_or(name.len()));
+    let (head, rest) = name.split_at(name.find(['.', '%', '/']).unwrap_or(name.len()));
     let (head, (separator, rest)) = (head.trim(), rest.split_at(rest.len().min(1)));
     match (head, separator) {
         ("client", "") => Ok(Placeholder::Client { modulus: None }),
         ("client", "%") => match rest.trim().parse() {
             Ok(modulus @ 1..) => Ok(Placeholder::Client { modulus: Some(modulus) }),
             _ => Err("needs a number above 0 in {client % N}".to_owned()),
+        },
+        ("client", "/") => match rest.trim().parse() {
+            Ok(size @ 1..) => Ok(Placeholder::Group { size }),
+            _ => Err("needs a number above 0 in {client / N}".to_owned()),
         },
         ("id" | "stamp", "") if !scope.is_push => Err(format!("cannot have {{{head}}}, which is only for the payload of a push")),
         ("id", "") => Ok(Placeholder::Id),
@@ -297,8 +306,8 @@ fn placeholder(name: &str, scope: &Scope<'_>) -> Result<Placeholder, String> {
         ("data", ".") => Err(r#"has {data.…}, which needs a file: write data = "clients.jsonl" at the top"#.to_owned()),
         ("login", "" | ".") if scope.has_login => Ok(Placeholder::Login(rest.to_owned())),
         ("login", "" | ".") => Err("has {login}, which needs an earlier `login` of its client".to_owned()),
-        _ => Err("has an unknown placeholder; there are {client}, {client % N}, {stamp}, {id}, {env.NAME}, {data.FIELD}, \
-                  {login} and {login.FIELD}, and {{ and }} stand for braces".to_owned()),
+        _ => Err("has an unknown placeholder; there are {client}, {client % N}, {client / N}, {stamp}, {id}, {env.NAME}, \
+                  {data.FIELD}, {login} and {login.FIELD}, and {{ and }} stand for braces".to_owned()),
     }
 }
 

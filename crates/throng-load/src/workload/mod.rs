@@ -18,6 +18,7 @@ mod slow;
 mod stamp;
 mod steady;
 mod storm;
+pub(crate) mod trial;
 
 use std::{io, time::Duration};
 

@@ -16,7 +16,11 @@ use throng::{
     prelude::*,
     web::{
         ConnectInfo, Limits, Tokens,
-        axum::{Router, routing::post},
+        axum::{
+            Router,
+            extract::Path,
+            routing::{get, post},
+        },
     },
 };
 use tokio::time::sleep;
@@ -33,6 +37,8 @@ pub(crate) struct Seen {
     /// The topic and the parameters of each join.
     pub(crate) joins: Mutex<Vec<(String, Value)>>,
     pub(crate) pushes: AtomicU64,
+    /// The room of each request for a history.
+    pub(crate) histories: Mutex<Vec<String>>,
 }
 
 #[derive(Deserialize)]
@@ -58,7 +64,7 @@ impl Channel for Room {
 
     async fn join(params: Value, socket: &mut Socket<'_, Self>) -> Result<Self, JoinError> {
         socket.assigns().joins.lock().unwrap().push((socket.topic().to_owned(), params));
-        Ok(Room)
+        if socket.topic() == "room:closed-3" { Err(JoinError::refused("it is closed")) } else { Ok(Room) }
     }
 
     async fn handle_in(&mut self, event: Event, socket: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
@@ -89,12 +95,20 @@ pub(crate) async fn start(idle_timeout: Duration) -> (SocketAddr, Arc<Seen>) {
         if name == "unwanted" { Err(Refusal::FORBIDDEN) } else { Ok(seen) }
     };
     let login = async |body: String| json!({ "user": { "token": format!("token of {body}") } }).to_string();
+    let history = {
+        let seen = seen.clone();
+        async move |Path(room): Path<String>| {
+            seen.histories.lock().unwrap().push(room.clone());
+            // Room 2 has no persistent connections.
+            ([("connection", if room == "2" { "close" } else { "keep-alive" })], "[]")
+        }
+    };
     let tokens = Tokens::new("the secret of this test server").unwrap();
     let live = Live::builder(&node, &PubSub::new(), tokens, client!()).build();
     let endpoint = live
         .endpoint(live_views::routes(&seen))
         .socket("/socket", SocketRouter::with_state(seen.clone(), connect).channel::<Room>("room:*"))
-        .routes(Router::new().route("/session", post(login)))
+        .routes(Router::new().route("/session", post(login)).route("/history/{room}", get(history)))
         .limits(Limits::default().with(|limits| limits.idle_timeout = idle_timeout));
     let endpoint = endpoint.build().unwrap();
     node.start(endpoint.listen(([127, 0, 0, 1], 0))).await.unwrap();
