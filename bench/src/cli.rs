@@ -65,6 +65,9 @@ Workloads (all without a name):
     text.push_str("`cargo xtask bench jobs --help` of jobs and workflows,\n");
     text.push_str("`cargo xtask bench overload --help` of load beyond the capacity,\n");
     text.push_str("`cargo xtask bench scale --help` of the traffic of large clusters,\n");
+    text.push_str(
+        "`cargo xtask bench chat --help` and `cargo xtask bench api --help` of whole applications,\n",
+    );
     text.push_str("`cargo xtask bench live --help` of live views,\n");
     text.push_str("`cargo xtask bench shards --help` of sharded stores,\n");
     text.push_str(

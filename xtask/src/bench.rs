@@ -1,7 +1,11 @@
 //! `cargo xtask bench`: builds the benchmarks and hands the words over to them.
 
-use std::process::ExitCode;
+mod applications;
+mod baseline;
 
+use std::process::{Command, ExitCode};
+
+use self::applications::{API, CHAT};
 use crate::{
     e2e, npm,
     process::{self, Failure},
@@ -18,19 +22,15 @@ pub(crate) const RUN_OTHERS: &str =
 
 /// Runs the benchmarks.
 pub(crate) fn run(arguments: &[String]) -> ExitCode {
-    let asks_for_help = arguments.iter().any(|argument| argument == "--help" || argument == "-h");
-    if !asks_for_help && let Err(reason) = prepare(arguments) {
-        eprintln!("error: {reason}");
-        return ExitCode::FAILURE;
-    }
-    let (words, arguments) = match arguments {
-        [first, sizes @ ..] if first == "scale" => (RUN_SCALE, sizes),
-        [first, rows @ ..] if first == "shards" => (RUN_SHARDS, rows),
-        [first, rows @ ..] if first == "live" => (RUN_LIVE, rows),
-        _ => (RUN_OTHERS, arguments),
+    let mut command = match command(arguments) {
+        Ok(command) => command,
+        Err(reason) => {
+            eprintln!("error: {reason}");
+            return ExitCode::FAILURE;
+        }
     };
     let chromium = Tool::Chromium.find().map(|chromium| ("CHROMIUM", chromium));
-    match process::run(workspace::cargo(words).args(arguments).envs(chromium), |line| println!("{line}")) {
+    match process::run(command.envs(chromium), |line| println!("{line}")) {
         Ok(()) => ExitCode::SUCCESS,
         // It has said why itself.
         Err(Failure::Status(_)) => ExitCode::FAILURE,
@@ -39,6 +39,28 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// Prepares the benchmark that the first argument names, and returns its command.
+fn command(arguments: &[String]) -> Result<Command, String> {
+    if !asks_for_help(arguments) {
+        prepare(arguments)?;
+    }
+    let (words, arguments) = match arguments {
+        [first, rest @ ..] if first == "api" => return API.command(rest),
+        [first, rest @ ..] if first == "chat" => return CHAT.command(rest),
+        [first, sizes @ ..] if first == "scale" => (RUN_SCALE, sizes),
+        [first, rows @ ..] if first == "shards" => (RUN_SHARDS, rows),
+        [first, rows @ ..] if first == "live" => (RUN_LIVE, rows),
+        _ => (RUN_OTHERS, arguments),
+    };
+    let mut command = workspace::cargo(words);
+    command.args(arguments);
+    Ok(command)
+}
+
+fn asks_for_help(arguments: &[String]) -> bool {
+    arguments.iter().any(|argument| argument == "--help" || argument == "-h")
 }
 
 /// Installs what a comparison needs. The first argument may name one.
@@ -55,7 +77,7 @@ fn prepare(arguments: &[String]) -> Result<(), String> {
             return require(&[Tool::Node, Tool::Npm, Tool::Chromium]).and_then(|()| e2e::install_packages());
         }
         Some("overload") => return prepare_overload(arguments),
-        Some("shards") => return require(&[Tool::Postgres]),
+        Some("api" | "chat" | "shards") => return require(&[Tool::Postgres]),
         _ => prepare_processes(),
     }
     Ok(())

@@ -32,7 +32,10 @@ pub(crate) fn run(shell: &mut Shell) -> Outcome {
     match NewProject::create(shell, &throng, "--web --cluster --database") {
         Ok(project) => {
             // The benchmarks run only on Linux.
-            shell.run_all([clippy(&workspace::root(), &["throng-bench"]), clippy(project.folder(), &[])])
+            shell.run_all([
+                clippy(&workspace::root(), &["throng-bench", "throng-chat-bench"]),
+                clippy(project.folder(), &[]),
+            ])
         }
         Err(why) => Outcome::failed(why),
     }

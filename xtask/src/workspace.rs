@@ -46,6 +46,23 @@ pub(crate) fn create_log(name: &str) -> Result<(PathBuf, File), String> {
     }
 }
 
+/// Replaces a folder with the files of a commit. `run` runs each command.
+pub(crate) fn unpack(
+    commit: &str,
+    folder: &Path,
+    mut run: impl FnMut(&mut Command) -> Result<(), String>,
+) -> Result<(), String> {
+    // Files of an earlier run that the archive does not have would be compiled too.
+    drop(fs::remove_dir_all(folder));
+    fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let archive = folder.with_extension("tar");
+    let mut pack = Command::new("git");
+    pack.args(["archive", commit, "--output"]).arg(&archive).current_dir(root());
+    run(&mut pack).map_err(|why| format!("{why}; a shallow clone lacks the commit"))?;
+    // With the times of their commit, cargo could take the build of another commit for that of the files.
+    run(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(folder))
+}
+
 /// A command of the cargo that runs this program, so that a chosen toolchain stays chosen. It runs in the
 /// root.
 pub(crate) fn cargo(words: &str) -> Command {

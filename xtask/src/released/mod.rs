@@ -177,16 +177,7 @@ impl Release {
     /// Unpacks its commit into a folder under `parent`, and returns that folder.
     fn unpack(&self, shell: &mut Shell, parent: &str) -> Result<PathBuf, String> {
         let folder = folder(parent).join(self.commit);
-        // Files of an earlier run that the archive does not have would be compiled too.
-        drop(fs::remove_dir_all(&folder));
-        fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-        let archive = folder.with_extension("tar");
-        let mut pack = Command::new("git");
-        pack.args(["archive", self.commit, "--output"]).arg(&archive).current_dir(workspace::root());
-        shell.run(&mut pack).1.map_err(|why| format!("{why}; a shallow clone lacks the commit"))?;
-        // With the times of their commit, cargo could take the build of another release for that of the
-        // files.
-        shell.run(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(&folder)).1?;
+        workspace::unpack(self.commit, &folder, |command| shell.run(command).1)?;
         Ok(folder)
     }
 }
