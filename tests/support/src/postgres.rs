@@ -20,10 +20,14 @@ use crate::{PgBouncer, free_port, signal, system::try_signal, until};
 const UNPRIVILEGED_USER: u32 = 65_534;
 
 const INITDB: &str = "--no-sync --username=postgres --locale=C --encoding=UTF8 --wal-segsize=1";
+const INITDB_WITH_DEFAULTS: &str = "--username=postgres --locale=C --encoding=UTF8";
 
-const SETTINGS: &str = "
+const LOOPBACK_ONLY: &str = "
 listen_addresses = '127.0.0.1'
 unix_socket_directories = ''
+";
+
+const SETTINGS: &str = "
 fsync = off
 autovacuum = off
 shared_buffers = 16MB
@@ -64,8 +68,17 @@ impl Postgres {
     pub async fn start() -> Self {
         let mut server = Self::new();
         server.create_database().await;
-        fs::write(server.folder.join("postgresql.conf"), SETTINGS).unwrap();
+        fs::write(server.folder.join("postgresql.conf"), [LOOPBACK_ONLY, SETTINGS].concat()).unwrap();
         fs::write(server.folder.join("pg_hba.conf"), LOGINS).unwrap();
+        server.restart().await;
+        server
+    }
+
+    /// Starts a server with PostgreSQL's own settings, for a benchmark. It syncs each commit.
+    pub async fn start_with_defaults() -> Self {
+        let mut server = Self::new();
+        server.run("initdb", INITDB_WITH_DEFAULTS).await;
+        fs::write(server.folder.join("postgresql.auto.conf"), LOOPBACK_ONLY).unwrap();
         server.restart().await;
         server
     }
@@ -148,6 +161,12 @@ impl Postgres {
         }
     }
 
+    /// The ids of the main process and its children.
+    pub fn processes(&self) -> Vec<u32> {
+        let id = self.process.as_ref().unwrap().id();
+        children_of(id).split_whitespace().map(|child| child.parse().unwrap()).chain([id]).collect()
+    }
+
     /// Sends a signal to the main process.
     pub fn signal(&self, name: &str) {
         signal(name, self.process.as_ref().unwrap().id());
@@ -175,7 +194,7 @@ impl Postgres {
         let mut process = self.process.take().unwrap();
         let id = process.id();
         signal("STOP", id);
-        let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
+        let children = children_of(id);
         // All at once, or a client would fail on one connection after the other. A child may have ended by
         // itself.
         let _ = Command::new("sh")
@@ -229,6 +248,11 @@ impl Drop for Postgres {
         }
         let _ = fs::remove_dir_all(&self.folder);
     }
+}
+
+/// Their ids, with spaces between them.
+fn children_of(id: u32) -> String {
+    fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap()
 }
 
 fn path_of(program: &str) -> PathBuf {
