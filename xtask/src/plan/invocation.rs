@@ -8,7 +8,7 @@ pub(crate) const TEST_BUILD: &str =
     "--workspace --all-features --config build.rustc-workspace-wrapper='clippy-driver'";
 
 /// The programs that steps start by their path. Cargo builds the others with the tests of their package.
-const PROGRAMS: &str = "bank board carts chat conformance delivery desk orders rooms throng throng-live-tests trouble with-elixir words";
+const PROGRAMS: &str = "bank bench-api blog-axum blog-throng board carts chat conformance delivery desk orders rooms throng throng-live-tests trouble with-elixir words";
 
 /// Functions of this name are no tests, but the programs that tests start.
 const SKIP_CHILDREN: &str = "--skip run_as_child";

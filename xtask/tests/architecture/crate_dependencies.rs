@@ -226,6 +226,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-web",
         ],
     ),
+    ("throng-api-bench", &["throng", "throng-test-support"]),
     ("throng-live-bench", &["throng-live", "throng-load", "throng-runtime", "throng-web"]),
     ("throng-broker-tests", &[]),
     ("throng-live-tests", &["throng", "throng-observer"]),
