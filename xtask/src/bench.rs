@@ -77,7 +77,11 @@ fn prepare(arguments: &[String]) -> Result<(), String> {
             return require(&[Tool::Node, Tool::Npm, Tool::Chromium]).and_then(|()| e2e::install_packages());
         }
         Some("overload") => return prepare_overload(arguments),
-        Some("api" | "chat" | "shards") => return require(&[Tool::Postgres]),
+        Some("api") => {
+            require(&[Tool::Postgres, Tool::Node, Tool::Npm])?;
+            return npm::install(&workspace::root().join("bench/api"));
+        }
+        Some("chat" | "shards") => return require(&[Tool::Postgres]),
         _ => prepare_processes(),
     }
     Ok(())
