@@ -28,6 +28,7 @@ mod empty_database;
 mod files;
 mod launcher;
 mod local_nodes;
+mod log_format;
 mod log_output;
 #[cfg(feature = "mail")]
 mod mail;

@@ -14,7 +14,8 @@ use parking_lot::{Condvar, Mutex};
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
-const REQUESTS_TARGET: &str = "throng::http";
+use crate::log_format::REQUESTS_TARGET;
+
 const WAIT_MAX: Duration = Duration::from_millis(10);
 const WAITING_BYTES_MAX: usize = 32 << 10;
 

@@ -18,6 +18,7 @@ use tracing_subscriber::EnvFilter;
 use crate::{
     assembly::{Foundation, Plan, Work},
     backups, command_node, development_key,
+    log_format::LogFormat,
     log_output::LogOutput,
     monitoring::Monitoring,
     part::AppError,
@@ -106,7 +107,7 @@ async fn run_command(parts: Tree, foundation: &Foundation, work: Work) -> Result
 /// A subscriber that the program has installed stays. Otherwise `throng log-level` can change the filter.
 fn start_log(node: &Node, filter: &str, output: &LogOutput) -> ConsoleArgs {
     let log = tracing_subscriber::fmt().with_writer(output.clone()).with_ansi(io::stdout().is_terminal());
-    let log = log.with_env_filter(filter).with_filter_reloading();
+    let log = log.event_format(LogFormat::default()).with_env_filter(filter).with_filter_reloading();
     let handle = log.reload_handle();
     if log.try_init().is_err() {
         return ConsoleArgs::new(node);

@@ -145,7 +145,11 @@ impl<S> DurableVia<S> {
     }
 
     pub(crate) fn target(&self) -> Target {
-        Target::Name(self.to_string().into())
+        Target::Name(self.label().into())
+    }
+
+    fn label(&self) -> String {
+        self.namespace.label(self.key.as_deref().unwrap_or("?"))
     }
 
     fn absent_target(&self) -> Target {
@@ -175,7 +179,7 @@ impl<S> Clone for DurableVia<S> {
 /// Writes the name and the key: `carts[alice]`.
 impl<S> fmt::Display for DurableVia<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.namespace.label(self.key.as_deref().unwrap_or("?")))
+        f.write_str(&self.label())
     }
 }
 

@@ -255,6 +255,6 @@ impl Namespace {
 
     /// The name of a key's process in errors and tools: `carts[alice]`.
     pub(crate) fn label(&self, key: &str) -> String {
-        format!("{}[{}]", self.name, throng_codec::key::text(key))
+        [&self.name, "[", throng_codec::key::text(key), "]"].concat()
     }
 }

@@ -18,7 +18,7 @@ use crate::{
 impl Sharding {
     pub(super) async fn get(&self, space: &Space, key: &[u8]) -> Result<Option<Entry>, StoreError> {
         self.retrying(|view| async move {
-            let placement = view.maps.of(SlotId::of(space, key));
+            let placement = view.maps.of_key(space, key);
             let known = view.record(&placement.shard)?;
             let entry = self.get_on(&placement.shard, &stored_space(space, placement), key).await?;
             self.confirm_read(known).await?;

@@ -44,8 +44,7 @@ impl Store {
         let Some(router) = self.router() else { return false };
         let view = router.0.view.load();
         let transfer = view.records.get(HOME).and_then(|home| home.record.transfer.as_ref());
-        transfer.is_some_and(|transfer| transfer.durable == durable)
-            || view.maps.shards(Some(durable)).len() > 1
+        transfer.is_some_and(|transfer| transfer.durable == durable) || view.maps.has_slots_off_home(durable)
     }
 
     /// A handle whose scans leave out the shards that are unavailable, for work that is repeated anyway.

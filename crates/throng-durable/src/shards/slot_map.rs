@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{HOME, SLOTS};
 use crate::{
     format::SlotId,
-    store::{Entry, Revision},
+    store::{Entry, Revision, Space},
 };
 
 /// The first byte of a moved value. Its revision follows. No value of a process begins with this byte.
@@ -104,9 +104,20 @@ impl SlotMaps {
         shards.chain([&AT_HOME.shard]).cloned().collect()
     }
 
+    pub(super) fn has_slots_off_home(&self, durable: &str) -> bool {
+        self.0
+            .get(durable)
+            .is_some_and(|runs| runs.iter().any(|(_, placement)| placement.shard != AT_HOME.shard))
+    }
+
     /// The map of one `Durable`.
     pub(super) fn only(&self, durable: &str) -> SlotMaps {
         SlotMaps([(durable.to_owned(), self.runs(durable).to_vec())].into())
+    }
+
+    /// The placement of a key. Its slot is computed only if some slots have moved.
+    pub(super) fn of_key(&self, space: &Space, key: &[u8]) -> &Placement {
+        self.of(if self.0.is_empty() { None } else { SlotId::of(space, key) })
     }
 
     pub(super) fn offset_max(&self) -> u64 {

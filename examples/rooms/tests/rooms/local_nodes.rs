@@ -106,8 +106,11 @@ async fn each_request_of_a_burst_is_logged_while_the_node_runs() {
         assert_eq!(Request::get(([127, 0, 0, 1], port).into(), "/settings").send().await.status, 200);
     }
     for _ in 0..50 {
-        node.wait_for("route=\"/settings\"").await;
+        node.wait_for(r#""}: throng::http: request ended method="GET" route="/settings" status=200 "#).await;
     }
+    // Without a route, the log has the client's path.
+    Request::get(([127, 0, 0, 1], port).into(), r#"/a"b\c"#).send().await;
+    node.wait_for(r#" route="unmatched" path="/a\"b\\c" status=404 duration_ms="#).await;
     node.stop().await;
 }
 
