@@ -118,7 +118,8 @@ fn find_limit(options: &Options, stages: &Stages, is_interrupted: &AtomicBool) -
         thread::sleep(Search::PAUSE);
     };
     // If the lowest run that has not passed was invalid, the server may sustain more.
-    let limit = Capacity { clients: search.highest_passed(), is_exact: verdict != Verdict::Invalid };
+    let is_exact = verdict != Verdict::Invalid && !is_interrupted.load(Relaxed);
+    let limit = Capacity { clients: search.highest_passed(), is_exact };
     let figures = if options.is_json { json::limit(&outcome, limit) } else { table::limit(&outcome, limit) };
     write_results(options, &figures, &outcome)?;
     Ok(if limit.is_exact { outcome.verdict() } else { Verdict::Invalid })

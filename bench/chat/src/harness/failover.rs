@@ -52,7 +52,8 @@ pub(crate) fn run(bench: &Bench, table: &mut Table) -> Result<()> {
         }
     });
     has_ended.store(true, Relaxed);
-    eprintln!("  {}", trial?.summary);
+    // The scenario's users stay with their node, so its thresholds cannot hold.
+    trial?;
     killed?;
 
     let mut total = Ledger::default();

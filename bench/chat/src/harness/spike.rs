@@ -41,7 +41,11 @@ pub(crate) fn run(bench: &mut Bench, table: &mut Table) -> Result<()> {
     let refused = percent("post: refused");
     let longest = trial.longest.get("post").ok_or("no push was served")?.as_secs_f64();
     table.add("spike: refused pushes, in % of the spike's", &[refused], Target::None);
-    table.add("spike: pushes without a reply in 10 s, in %", &[percent("post:") - refused], Target::None);
+    table.add(
+        "spike: pushes that failed otherwise, as by a timeout, in %",
+        &[percent("post:") - refused],
+        Target::None,
+    );
     table.add(
         "spike: the longest wait of a push that was not refused, in s, up to 10",
         &[longest],
