@@ -1,7 +1,8 @@
 //! What the processes of one side use during a run, from `/proc`.
 
-use std::{collections::BTreeMap, fs, path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, env, fs, path::PathBuf, time::Duration};
 
+use rustix::fs::{major, minor, stat, sync};
 use tokio::time::sleep;
 
 use crate::usage;
@@ -18,8 +19,10 @@ pub(crate) struct Meter {
 pub(crate) struct Cost {
     pub(crate) processor_time: Duration,
     pub(crate) context_switches: u64,
-    /// The bytes that the kernel has sent to the disk, or will send there.
+    /// The bytes that the processes have passed to `write` and its relatives, also for sockets.
     pub(crate) written_bytes: u64,
+    /// The bytes that have reached the disk, from any program.
+    pub(crate) disk_bytes: u64,
     pub(crate) peak_bytes: u64,
 }
 
@@ -28,6 +31,7 @@ pub(crate) struct Cost {
 struct Counters {
     processor_time: Duration,
     written_bytes: u64,
+    disk_bytes: u64,
     /// By thread, because a thread that ends takes its count with it.
     context_switches: BTreeMap<PathBuf, u64>,
 }
@@ -53,6 +57,7 @@ impl Meter {
             processor_time: after.processor_time.saturating_sub(self.before.processor_time),
             context_switches,
             written_bytes: after.written_bytes.saturating_sub(self.before.written_bytes),
+            disk_bytes: after.disk_bytes.saturating_sub(self.before.disk_bytes),
             peak_bytes: self.processes.iter().copied().map(peak_bytes).sum(),
         }
     }
@@ -62,7 +67,7 @@ impl Counters {
     fn read(processes: &[u32]) -> Self {
         let mut counters = Self { processor_time: processor_time(processes), ..Self::default() };
         for process in processes {
-            counters.written_bytes += field(&read(*process, "io"), "write_bytes:");
+            counters.written_bytes += field(&read(*process, "io"), "wchar:");
             for thread in fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten() {
                 let status = fs::read_to_string(thread.path().join("status")).unwrap_or_default();
                 let voluntary = field(&status, "voluntary_ctxt_switches:");
@@ -70,6 +75,7 @@ impl Counters {
                 counters.context_switches.insert(thread.path(), voluntary + forced);
             }
         }
+        counters.disk_bytes = disk_bytes().unwrap_or_default();
         counters
     }
 }
@@ -92,6 +98,17 @@ async fn wait_until_quiet(processes: &[u32]) {
 
 fn processor_time(processes: &[u32]) -> Duration {
     processes.iter().filter_map(|process| usage::total_processor_time(*process).ok()).sum()
+}
+
+/// What was written to the disk of the temporary folder, after a sync.
+///
+/// The `write_bytes` of a process would count each changed folio of the page cache as a whole.
+fn disk_bytes() -> Option<u64> {
+    sync();
+    let device = stat(env::temp_dir()).ok()?.st_dev;
+    let path = format!("/sys/dev/block/{}:{}/stat", major(device), minor(device));
+    let sectors: u64 = fs::read_to_string(path).ok()?.split_whitespace().nth(6)?.parse().ok()?;
+    Some(sectors * 512)
 }
 
 /// The peak of resident memory. Of a page that several processes share, each counts only its part.

@@ -19,7 +19,8 @@ Examples:
 
 The tables go to the standard output, and the progress, with the servers' process ids, to the standard error.
 The servers inherit the environment, so BLOG__LOG=debug changes a setting of Throng's blog. Their files are in
-TMPDIR, which has to be on a disk. It needs Linux, and the programs of PostgreSQL for the peer.
+TMPDIR, which has to be on a disk. The figures \"on the disk\" include the writes of all other programs.
+It needs Linux, and the programs of PostgreSQL for the peer.
 
 The run fails if a request fails or an acknowledged write is missing, but not for a missed target.";
 

@@ -48,8 +48,11 @@ async fn one_node(options: &Options) -> Result<Vec<Target>> {
         }
         if route == Route::Comment {
             let written = comparison.throng().median(|sample| sample.written_kb);
-            let name = "KB written for a small record with its mirror";
-            targets.push(Target::at_most(name.into(), Some(written), 20.0, Some(8.0)));
+            let on_disk = comparison.throng().median(|sample| sample.disk_kb);
+            for (place, kilobytes) in [("by the node", written), ("on the disk", on_disk)] {
+                let name = format!("KB written for a small record with its mirror: {place}");
+                targets.push(Target::at_most(name, Some(kilobytes), 20.0, Some(8.0)));
+            }
         }
     }
     let peak = comparisons.iter().map(|comparison| comparison.throng().peak_mb()).reduce(f64::max);

@@ -27,6 +27,7 @@ pub(crate) struct Sample {
     processor_us: f64,
     context_switches: f64,
     pub(crate) written_kb: f64,
+    pub(crate) disk_kb: f64,
     peak_mb: f64,
 }
 
@@ -67,7 +68,7 @@ impl Side {
         Spread::of(&Vec::from_iter(self.samples.iter().map(figure))).expect("there is at least one round")
     }
 
-    fn cells(&self, ratio: Option<f64>) -> [String; 8] {
+    fn cells(&self, ratio: Option<f64>) -> [String; 9] {
         let rate = self.spread(|sample| sample.rate);
         [
             self.name.to_owned(),
@@ -77,6 +78,7 @@ impl Side {
             human(self.median(|sample| sample.processor_us)),
             human(self.median(|sample| sample.context_switches)),
             human(self.median(|sample| sample.written_kb)),
+            human(self.median(|sample| sample.disk_kb)),
             human(self.peak_mb()),
         ]
     }
@@ -91,6 +93,7 @@ impl Sample {
             processor_us: cost.processor_time.as_secs_f64() * 1e6 / requests,
             context_switches: cost.context_switches as f64 / requests,
             written_kb: cost.written_bytes as f64 / 1e3 / requests,
+            disk_kb: cost.disk_bytes as f64 / 1e3 / requests,
             peak_mb: cost.peak_bytes as f64 / 1e6,
         }
     }
@@ -121,8 +124,8 @@ impl Target {
 pub(crate) fn print_comparisons(title: &str, comparisons: &[Comparison]) {
     println!("### {title}\n");
     print!("| route | server | requests a second | ÷ the peer | p99, ms ");
-    println!("| processor time, µs | context switches | KB written | peak memory, MB |");
-    println!("{}|", "|---".repeat(9));
+    println!("| processor time, µs | context switches | KB written | KB on the disk | peak memory, MB |");
+    println!("{}|", "|---".repeat(10));
     for comparison in comparisons {
         println!("| {} | {} |", comparison.route, comparison.throng().cells(comparison.ratio()).join(" | "));
         for peer in &comparison.sides[1..] {
