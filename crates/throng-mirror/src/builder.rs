@@ -84,6 +84,7 @@ impl MirrorBuilder {
         let Some(layout) = self.add_layout::<T>(&owner) else { return self };
         self.sources.push(Source {
             followed: Followed::states(records.durable()),
+            tables: Some(layout.tables()),
             function: Box::new(move |value, rows| {
                 if let (key, Some(record)) = value.to_state::<RecordServer<T>, T::Key>()? {
                     let mut keys = Values::default();
@@ -120,6 +121,7 @@ impl MirrorBuilder {
         let Some(layout) = self.add_layout::<V>(&owner) else { return self };
         self.sources.push(Source {
             followed,
+            tables: Some(layout.tables()),
             function: Box::new(move |value, rows| {
                 let (key, item_key, item) = value.to_item::<T::Key, K, V>()?;
                 let mut keys = Values::default();
@@ -154,6 +156,7 @@ impl MirrorBuilder {
         self.functions.add(&insert);
         self.sources.push(Source {
             followed: Followed::states(durable),
+            tables: None,
             function: Box::new(move |value, rows| {
                 value.to_state::<S, K>().map(|(key, state)| insert(&key, &state, rows))
             }),
@@ -171,6 +174,7 @@ impl MirrorBuilder {
         self.functions.add(&insert);
         self.sources.push(Source {
             followed: Followed::items(durable, collection),
+            tables: None,
             function: Box::new(move |value, rows| {
                 value.to_item().map(|(key, item_key, item)| insert(&key, &item_key, &item, rows))
             }),

@@ -43,6 +43,16 @@ impl Definition {
         self.sources.iter().position(|other| other.followed.name == *name).unwrap_or(source)
     }
 
+    /// The sources whose changes a query of these tables has to see. If there is none, it waits for all.
+    pub(crate) fn sources_of(&self, tables: &[usize]) -> Vec<usize> {
+        let is_read = |name: &String| tables.iter().any(|table| self.schema.tables[*table].name == *name);
+        let may_fill =
+            |source: &usize| self.sources[*source].tables.as_ref().is_none_or(|own| own.iter().any(is_read));
+        let all = 0..self.sources.len();
+        let sources = Vec::from_iter(all.clone().filter(may_fill));
+        if sources.is_empty() { all.collect() } else { sources }
+    }
+
     /// Whether one commit of this source's processes can change several of the values that are read.
     pub(crate) fn has_wide_commits(&self, source: usize) -> bool {
         let followed = &self.sources[source].followed;

@@ -54,6 +54,8 @@ pub(crate) struct Extent {
 pub(crate) struct Source {
     pub(crate) followed: Followed,
     pub(crate) function: RowFunction,
+    /// The names of its tables, if they are derived. A handwritten function may insert into any table.
+    pub(crate) tables: Option<Vec<String>>,
 }
 
 impl Rows {

@@ -36,6 +36,8 @@ pub(crate) struct Shared {
     pub(crate) state: ordered_watch::Sender<State>,
     /// The number of requests to catch up.
     pub(crate) requests: AtomicU64,
+    /// For each source, the last request that needs its changes.
+    wanted: Vec<AtomicU64>,
     pub(crate) wants_comparison: AtomicBool,
     pub(crate) has_watches: AtomicBool,
     /// A query sets it, and the follower replaces the file.
@@ -60,8 +62,8 @@ pub(crate) struct State {
     pub(crate) is_built: bool,
     /// Whether no comparison runs for which queries wait.
     pub(crate) is_complete: bool,
-    /// The rows have all calls that were answered before this request.
-    pub(crate) answered: u64,
+    /// The rows of each source have all calls that were answered before this request.
+    pub(crate) answered: Vec<u64>,
     /// The rows have all calls that were answered before this time.
     pub(crate) fresh_at: Option<Instant>,
     pub(crate) waiting_keys: usize,
@@ -73,10 +75,12 @@ pub(crate) struct State {
 
 impl Shared {
     pub(crate) fn new(definition: Definition) -> Shared {
+        let sources = definition.sources.len();
         Shared {
             definition: Arc::new(definition),
-            state: ordered_watch::Sender::new(State::default()),
+            state: ordered_watch::Sender::new(State { answered: vec![0; sources], ..State::default() }),
             requests: AtomicU64::new(0),
+            wanted: (0..sources).map(|_| AtomicU64::new(0)).collect(),
             wants_comparison: AtomicBool::new(false),
             has_watches: AtomicBool::new(false),
             is_damaged: AtomicBool::new(false),
@@ -87,9 +91,24 @@ impl Shared {
 
     /// Asks the follower to catch up, and returns the number of the request.
     pub(crate) fn request(&self) -> u64 {
+        self.request_sources(0..self.wanted.len())
+    }
+
+    /// As [`request`](Self::request), for the changes of some sources.
+    pub(crate) fn request_sources(&self, sources: impl Iterator<Item = usize>) -> u64 {
         let request = self.requests.fetch_add(1, SeqCst) + 1;
+        for source in sources {
+            self.wanted[source].fetch_max(request, SeqCst);
+        }
         self.wake.notify_one();
         request
+    }
+
+    /// Whether a request waits for one of the chosen sources.
+    pub(crate) fn awaits_source(&self, is_chosen: impl Fn(usize) -> bool) -> bool {
+        let state = self.state.borrow();
+        let is_awaited = |source: &usize| self.wanted[*source].load(SeqCst) > state.answered[*source];
+        (0..self.wanted.len()).filter(is_awaited).any(is_chosen)
     }
 
     pub(crate) async fn until_requested(&self) {
@@ -164,7 +183,7 @@ impl State {
     }
 
     pub(crate) fn has_answered(&self, request: u64) -> bool {
-        self.is_complete && self.answered >= request
+        self.is_complete && self.answered.iter().all(|answered| *answered >= request)
     }
 
     pub(crate) fn close_file(&mut self) {

@@ -60,6 +60,12 @@ impl Layout {
         }
     }
 
+    /// The names of its table, and of the tables of its lists.
+    pub(crate) fn tables(&self) -> Vec<String> {
+        let lists = self.lists.iter().map(|(list, _)| self.list_table(*list));
+        lists.chain([self.name.clone()]).collect()
+    }
+
     pub(crate) fn sql(&self) -> String {
         let all = Vec::from_iter(0..self.columns.len());
         let mut sql = format!("CREATE TABLE {} ({});\n", quote(&self.name), self.definitions(&all));

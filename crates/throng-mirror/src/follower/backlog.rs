@@ -30,6 +30,8 @@ pub(super) struct Backlog {
     journals: Journals,
     current: Option<Round>,
     next: Round,
+    /// The keys of all calls that were answered before this request are here, or were taken.
+    pub(super) filled: u64,
     has_gap: bool,
     has_unread_pages: bool,
 }
@@ -64,16 +66,30 @@ impl Backlog {
     pub(super) fn new(definition: &Definition, positions: JournalPositions) -> Backlog {
         let names = definition.sources.iter().map(|source| source.followed.name.clone());
         let journals = Journals::new(&definition.store, names.collect(), positions);
-        Backlog { journals, current: None, next: Round::default(), has_gap: false, has_unread_pages: false }
+        Backlog {
+            journals,
+            current: None,
+            next: Round::default(),
+            filled: 0,
+            has_gap: false,
+            has_unread_pages: false,
+        }
     }
 
     /// Takes new keys from the journals. Returns whether any are missing since its last success.
     pub(super) async fn fill(&mut self, shared: &Shared) -> Result<bool, StoreError> {
         self.read_journals(shared, PAGES_PER_STEP_MAX).await?;
+        if let Some((request, _)) = self.next.end {
+            self.filled = request;
+        }
+        Ok(mem::take(&mut self.has_gap))
+    }
+
+    /// Begins a round with the waiting keys, unless one is running.
+    pub(super) fn begin_round(&mut self) {
         if self.current.is_none() {
             self.current = Some(Round { positions: self.journals.positions(), ..mem::take(&mut self.next) });
         }
-        Ok(mem::take(&mut self.has_gap))
     }
 
     /// Returns whether it now has the keys of each commit that an earlier read of a value can have seen.
@@ -96,6 +112,13 @@ impl Backlog {
 
     pub(super) fn later_changes(&self, owner: &Owner) -> impl Iterator<Item = &Change> {
         self.next.changes_of(owner)
+    }
+
+    /// Whether keys of the `Durable` with this first source wait.
+    pub(super) fn has_changes_of(&self, source: usize) -> bool {
+        let first = Change::first_of(Owner { source, key: Arc::default() });
+        let mut rounds = self.current.iter().chain([&self.next]);
+        rounds.any(|round| round.changes.range(&first..).next().is_some_and(|it| it.owner.source == source))
     }
 
     pub(super) fn all_changes(&self) -> impl Iterator<Item = &Change> {
@@ -180,12 +203,16 @@ impl Round {
 
     fn changes_of<'a>(&'a self, owner: &Owner) -> impl Iterator<Item = &'a Change> + use<'a> {
         let owner = owner.clone();
-        let first = Change { owner: owner.clone(), source: 0, key: (JournalSpace::Processes, Vec::new()) };
-        self.changes.range(first..).take_while(move |change| change.owner == owner)
+        self.changes.range(Change::first_of(owner.clone())..).take_while(move |change| change.owner == owner)
     }
 }
 
 impl Change {
+    /// It sorts before all changes of this owner.
+    fn first_of(owner: Owner) -> Change {
+        Change { owner, source: 0, key: (JournalSpace::Processes, Vec::new()) }
+    }
+
     fn bytes(&self) -> usize {
         self.key.1.len() + self.owner.key.len() + KEY_OVERHEAD_BYTES
     }

@@ -173,6 +173,9 @@ impl<'a> Follower<'a> {
         if self.shared.wants_comparison.swap(false, SeqCst) {
             self.begin_comparison(self.comparison_kind().unwrap_or(ComparisonKind::Routine));
         }
+        if !self.can_wait_for_more_keys() {
+            self.backlog.begin_round();
+        }
         let ranges = batch::take(&mut self.backlog, self.shared).await?;
         if let Some(round) = self.backlog.finish_round() {
             self.progress.positions = round.positions;
@@ -189,6 +192,18 @@ impl<'a> Follower<'a> {
         self.compare().await?;
         self.scrub().await?;
         Ok(has_changed)
+    }
+
+    /// Keys that no query needs gather for a moment, because the rows of one transaction share their pages.
+    fn can_wait_for_more_keys(&self) -> bool {
+        self.backlog.len() > 0
+            && !self.backlog.has_work()
+            && self.caught_up().is_some_and(|(_, time)| time.elapsed() < BUSY_INTERVAL)
+            && !self.shared.awaits_source(|source| self.lacks_changes_of(source))
+    }
+
+    fn lacks_changes_of(&self, source: usize) -> bool {
+        self.backlog.len() > 0 && self.backlog.has_changes_of(self.shared.definition.durable_of(source))
     }
 
     async fn write(&mut self, ranges: Vec<(usize, FollowedRange)>) -> Result<(), Failure> {
@@ -261,10 +276,12 @@ impl<'a> Follower<'a> {
             state.start_progress_at = state.start_progress_at.map(|_| Instant::now());
             if let Some((request, time)) = self.caught_up() {
                 assert!(self.progress.is_built, "a new file has a gap, which requires a comparison");
-                assert!(request >= state.answered, "requests are answered in their order");
                 state.is_built = true;
                 state.is_complete = true;
-                state.answered = request;
+                for (source, answered) in state.answered.iter_mut().enumerate() {
+                    let latest = if self.lacks_changes_of(source) { request } else { self.backlog.filled };
+                    *answered = latest.max(*answered);
+                }
                 state.fresh_at = Some(time);
                 state.start_progress_at = None;
             }
@@ -275,11 +292,12 @@ impl<'a> Follower<'a> {
         if self.backlog.has_work() || self.comparison_due <= Instant::now() {
             return yield_now().await;
         }
-        let is_busy = has_changed || self.is_scrubbing || self.shared.has_watches.load(SeqCst);
+        let has_changes = has_changed || self.backlog.len() > 0;
+        let is_busy = has_changes || self.is_scrubbing || self.shared.has_watches.load(SeqCst);
         let end =
             self.comparison_due.min(Instant::now() + if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL });
         let until_requested = async {
-            while self.fresh.is_some_and(|(request, _)| request == self.shared.requests.load(SeqCst)) {
+            while self.fresh.is_some() && !self.shared.awaits_source(|_| true) {
                 self.shared.wake.notified().await;
             }
         };

@@ -94,9 +94,12 @@ impl Queries {
         if self.shared.servers.get().is_some() {
             self.shared.catch_up().await?;
         }
-        let number = if request.allows_stale { 0 } else { self.shared.request() };
+        let sources = self.shared.definition.sources_of(&interest.tables);
+        let number =
+            if request.allows_stale { 0 } else { self.shared.request_sources(sources.iter().copied()) };
         let version = |state: &State| {
-            (request.can_read(state) && state.answered >= number).then(|| state.versions.of(interest))
+            let is_fresh = sources.iter().all(|source| state.answered[*source] >= number);
+            (is_fresh && request.can_read(state)).then(|| state.versions.of(interest))
         };
         loop {
             let was_starting = self.shared.is_starting();

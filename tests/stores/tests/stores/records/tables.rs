@@ -1,6 +1,9 @@
 //! Tables that follow from types (U121).
 
-use std::{collections::BTreeMap, time::SystemTime};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, SystemTime},
+};
 
 use jiff::Timestamp;
 use rust_decimal::Decimal;
@@ -11,6 +14,7 @@ use throng::{
     prelude::*,
     records::{Id, Item, Record, Records, WithId},
 };
+use tokio::time::{Instant, sleep};
 
 use super::blog::{Article, Author, Blog, Comment, DurableArticleClient, article};
 
@@ -161,6 +165,42 @@ async fn u121_a_collection_has_a_table_that_follows_its_references() {
     assert_eq!(*fans.all().await.unwrap(), [Author { name: "Bob".into() }]);
     blog.authors.erase(bob).await.unwrap();
     assert!(comments.all().await.unwrap().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn u86_a_query_waits_only_for_the_records_that_fill_its_tables() {
+    let blog = Blog::in_memory().await;
+    let schema = "CREATE VIEW readers AS SELECT value FROM articles_readers; CREATE TABLE names (name TEXT)";
+    let builder = Mirror::builder("blog", schema)
+        .records(&blog.articles)
+        .rows(&blog.authors, |_, author, rows| rows.insert("names", &author.name))
+        .records(&blog.authors);
+    let mirror = start(&blog.store, builder).await;
+    let count = |table: &str| mirror.query_unchecked::<u32>(&format!("SELECT count(*) FROM {table}"), ());
+    let add_article = async |name: &str| {
+        let author = blog.author(name).await;
+        blog.articles.create(Article { readers: [author].into(), ..article(author) }).await.unwrap();
+    };
+    mirror.catch_up().await.unwrap();
+
+    let began = Instant::now();
+    for (number, table) in (1..).zip(["articles", "articles_readers", "readers", "authors", "names"]) {
+        add_article(table).await;
+        assert_eq!(count(table).one().await.unwrap(), number, "{table}");
+    }
+    let author = blog.author("Ada").await;
+    mirror.catch_up().await.unwrap();
+    blog.articles.create(article(author)).await.unwrap();
+    assert_eq!(count("authors").one().await.unwrap(), 6);
+    assert_eq!(count("articles").allow_stale().one().await.unwrap(), 5);
+    assert!(began.elapsed() < Duration::from_millis(100), "no query has waited for the follower's pause");
+
+    // Queries of other tables do not keep the article out.
+    for _ in 0..12 {
+        sleep(Duration::from_millis(10)).await;
+        count("authors").one().await.unwrap();
+    }
+    assert_eq!(count("articles").allow_stale().one().await.unwrap(), 6);
 }
 
 #[tokio::test(start_paused = true)]
