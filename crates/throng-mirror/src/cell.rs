@@ -50,6 +50,14 @@ impl Cell {
         }
     }
 
+    /// Unlike `==`, it tells the two zeros of floats apart.
+    pub(crate) fn is_same(&self, other: &Cell) -> bool {
+        match (self, other) {
+            (Cell::Real(one), Cell::Real(other)) => one.to_bits() == other.to_bits(),
+            _ => self == other,
+        }
+    }
+
     /// Errors show this, and no stored values.
     pub(crate) fn type_name(&self) -> &'static str {
         match self {

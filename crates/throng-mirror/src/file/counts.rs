@@ -27,7 +27,7 @@ pub(super) struct SourceCount {
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct TableCount {
     pub(super) rows: i64,
-    /// The inserts and deletes since its statistics were computed.
+    /// The inserts, updates and deletes since its statistics were computed.
     pub(super) changes: i64,
     /// The forms in which this program has stored each column whose type leaves them open.
     #[serde(default)]

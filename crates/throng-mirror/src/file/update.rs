@@ -38,6 +38,12 @@ pub(super) struct Update<'a> {
     differing_source: Option<usize>,
 }
 
+/// A stored row that can become a new row.
+struct Predecessor {
+    id: RowId,
+    differing_columns: Vec<usize>,
+}
+
 impl<'a> Update<'a> {
     pub(super) fn new(
         definition: &'a Definition,
@@ -134,7 +140,7 @@ impl<'a> Update<'a> {
         let mut unused = before.as_ref().map(|known| known.rows.clone()).unwrap_or_default();
         let mut after = Known { hash: xxh3_64(value.bytes()).cast_signed(), ..Known::default() };
         let gap = match sources[source].rows(schema, value) {
-            Ok(rows) => self.keep_or_insert(slot, &rows, &mut unused, &mut after.rows)?,
+            Ok(rows) => self.keep_or_write(slot, &rows, &mut unused, &mut after.rows)?,
             Err(gap) => Some(gap),
         };
         if let Some(gap) = gap {
@@ -182,7 +188,7 @@ impl<'a> Update<'a> {
     }
 
     /// Returns the gap, if a table has refused a row.
-    fn keep_or_insert(
+    fn keep_or_write(
         &mut self,
         slot: usize,
         rows: &[Row],
@@ -190,25 +196,75 @@ impl<'a> Update<'a> {
         used: &mut BTreeSet<RowId>,
     ) -> Result<Option<Gap>, FileError> {
         let schema = &self.definition.schema;
+        let mut missing = Vec::new();
         for row in rows {
             self.learn_from(slot, row);
             let lowest = RowId { table: row.table, hash: row.hash(), rowid: i64::MIN };
-            if let Some(&equal) = unused.range(lowest..=RowId { rowid: i64::MAX, ..lowest }).next() {
-                unused.remove(&equal);
-                used.insert(equal);
-                continue;
+            match unused.range(lowest..=RowId { rowid: i64::MAX, ..lowest }).next().copied() {
+                Some(equal) => used.extend(unused.take(&equal)),
+                None => missing.push((row, lowest)),
             }
-            let mut insert = self.connection.prepare_cached(&schema.tables[row.table].insert)?;
-            match insert.insert(params_from_iter(&row.cells)) {
-                Ok(rowid) => used.insert(RowId { rowid, ..lowest }),
+        }
+        for (row, id) in missing {
+            let written = match self.find_predecessor(row, unused)? {
+                Some(predecessor) => self.overwrite(&predecessor, row, unused),
+                None => self.insert(row),
+            };
+            match written {
+                Ok(rowid) => used.insert(RowId { rowid, ..id }),
                 Err(error) => {
                     return Ok(Some(Gap::of_refused(rows, schema, refusal_of(error, self.connection)?)));
                 }
             };
-            self.count_row(row.table, 1);
             self.changed.insert(row.extent(schema));
         }
         Ok(None)
+    }
+
+    /// An unused row of the same table and tenant. FTS5 gains nothing from an update.
+    fn find_predecessor(&self, row: &Row, unused: &BTreeSet<RowId>) -> rusqlite::Result<Option<Predecessor>> {
+        let table = &self.definition.schema.tables[row.table];
+        let first = unused.range(RowId { table: row.table, hash: 0, rowid: i64::MIN }..).next();
+        let Some(&id) = first.filter(|id| id.table == row.table && !table.has_words()) else {
+            return Ok(None);
+        };
+        let mut differing_columns = Vec::new();
+        self.connection.prepare_cached(&table.select)?.query_row([id.rowid], |stored| {
+            for (column, cell) in row.cells.iter().enumerate() {
+                if !cell.is_same(&stored.get_ref(column)?.into()) {
+                    differing_columns.push(column);
+                }
+            }
+            Ok(())
+        })?;
+        let keeps_tenant = table.tenant.is_none_or(|column| !differing_columns.contains(&column));
+        Ok(keeps_tenant.then_some(Predecessor { id, differing_columns }))
+    }
+
+    /// Sets only the columns that differ, so that SQLite writes only their indexes. Returns the rowid.
+    fn overwrite(
+        &mut self,
+        Predecessor { id, differing_columns }: &Predecessor,
+        row: &Row,
+        unused: &mut BTreeSet<RowId>,
+    ) -> rusqlite::Result<i64> {
+        if !differing_columns.is_empty() {
+            let sql = self.definition.schema.tables[row.table].update(differing_columns);
+            let cells = differing_columns.iter().map(|column| &row.cells[*column]);
+            let rowid = Cell::Integer(id.rowid);
+            self.connection.prepare_cached(&sql)?.execute(params_from_iter(cells.chain([&rowid])))?;
+        }
+        unused.remove(id);
+        self.count_row(row.table, 0);
+        Ok(id.rowid)
+    }
+
+    /// Returns the rowid.
+    fn insert(&mut self, row: &Row) -> rusqlite::Result<i64> {
+        let sql = &self.definition.schema.tables[row.table].insert;
+        let rowid = self.connection.prepare_cached(sql)?.insert(params_from_iter(&row.cells))?;
+        self.count_row(row.table, 1);
+        Ok(rowid)
     }
 
     /// Records what only rows tell: the tables of a source, and the forms of a column.

@@ -9,6 +9,7 @@ use crate::{
     cell::Cell,
     column::ColumnKind,
     connection::Extensions,
+    lexer::quoted,
     search::{SCOPE, scope_token},
 };
 
@@ -24,6 +25,8 @@ pub(crate) struct Table {
     pub(crate) tenant: Option<usize>,
     pub(crate) insert: String,
     pub(crate) delete: String,
+    /// Reads the columns of the row with a rowid.
+    pub(crate) select: String,
     /// Whether FTS5 keeps only the stems of its words.
     pub(crate) has_stems: bool,
 }
@@ -99,6 +102,7 @@ impl Table {
                 .ok_or_else(|| format!("the column `{name}` has the type {declared}; use {TYPES}"))?;
             columns.push(Column { name, kind, has_warned: AtomicBool::new(false) });
         }
+        let names = Vec::from_iter(columns.iter().map(|column| quoted(&column.name))).join(", ");
         Ok(Table {
             has_stems: false,
             name: name.to_owned(),
@@ -109,8 +113,16 @@ impl Table {
                 vec!["?"; columns.len()].join(", ")
             ),
             delete: format!("DELETE FROM \"{name}\" WHERE rowid = ?"),
+            select: format!("SELECT {names} FROM \"{name}\" WHERE rowid = ?"),
             columns,
         })
+    }
+
+    /// Sets some columns of a row. Its last parameter is the rowid.
+    pub(crate) fn update(&self, columns: &[usize]) -> String {
+        let assign = |column: &usize| format!("{} = ?", quoted(&self.columns[*column].name));
+        let assignments = Vec::from_iter(columns.iter().map(assign)).join(", ");
+        format!("UPDATE OR ABORT \"{}\" SET {assignments} WHERE rowid = ?", self.name)
     }
 
     pub(crate) fn has_words(&self) -> bool {

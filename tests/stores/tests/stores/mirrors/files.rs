@@ -94,14 +94,15 @@ async fn opens_without_its_store(file: &[u8]) {
     assert!(desk.titles().await.is_empty());
 }
 
-/// A row that is written again gets another rowid.
+/// A build would give the rows the rowids 1 and 2.
 #[tokio::test]
 async fn u85_a_deploy_builds_only_what_has_changed_and_the_same_program_reads_nothing() {
     let (_site, backend, mut desk) = start().await;
-    desk.comment(1, [0], "text").await;
     desk.edit(2, "acme", "second").await;
+    desk.tickets.via(1).discard().await.unwrap();
     desk.mirror.catch_up().await.unwrap();
     desk.edit(1, "acme", "edited").await;
+    desk.comment(1, [0], "text").await;
     let rowids = async |desk: &Desk| desk.select::<u32>("SELECT rowid FROM tickets ORDER BY id", ()).await;
     assert_eq!(rowids(&desk).await, [3, 2]);
 

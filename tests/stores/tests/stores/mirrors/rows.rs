@@ -77,6 +77,31 @@ async fn u83_types_of_other_crates_return_as_they_were_inserted() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn u83_a_changed_row_is_updated_in_place_unless_its_tenant_changes() {
+    let mut desk = Desk::in_memory().await;
+    let schema = "CREATE TABLE parts (org TEXT TENANT, word TEXT, size INTEGER AS (length(word)) STORED);
+        CREATE INDEX parts_size ON parts (org, size)";
+    let parts = Mirror::builder("desk", schema).states(&desk.tickets, |_, ticket, rows| {
+        for word in ticket.title.split(' ') {
+            rows.insert("parts", (&ticket.org, word));
+        }
+    });
+    desk.replace_mirror(parts).await;
+    let sql = "SELECT group_concat(rowid || word, ' ' ORDER BY rowid) FROM parts INDEXED BY parts_size
+        WHERE org = ? AND size = length(word)";
+    for (org, title, expected) in [
+        ("acme", "a b", "1a 2b"),
+        ("acme", "ccc a", "1a 2ccc"),
+        ("acme", "a a ccc", "1a 2ccc 3a"),
+        ("acme", "ccc", "2ccc"),
+        ("other", "ccc", "3ccc"),
+    ] {
+        desk.edit(1, org, title).await;
+        assert_eq!(desk.mirror.query::<String>(sql, org).all_tenants().one().await.unwrap(), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn u91_a_bad_value_is_counted_and_retried_and_leaves_the_others_alone() {
     let desk = Desk::in_memory().await;
     let count = desk.mirror.query::<u32>("SELECT count(*) FROM tickets", ());
