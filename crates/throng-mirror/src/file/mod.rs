@@ -42,8 +42,11 @@ const OWN_TABLES: &str = "
     INSERT INTO throng_progress VALUES (NULL, NULL);
     INSERT INTO throng_layout VALUES (NULL);";
 
+/// The cache keeps 4 MiB between transactions, because the operating system has the pages too. A transaction
+/// may keep 64 MiB of changed pages, so that it writes each page once.
 const SETTINGS: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON;
-    PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 8000; PRAGMA journal_size_limit = 67108864;";
+    PRAGMA cache_size = -4096; PRAGMA cache_spill = 16000;
+    PRAGMA wal_autocheckpoint = 8000; PRAGMA journal_size_limit = 67108864;";
 
 /// The only writer of a mirror's database. Its methods block. After an error it has to be opened again.
 pub(crate) struct MirrorFile {

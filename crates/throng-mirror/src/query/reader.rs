@@ -72,7 +72,7 @@ impl Reader {
             Access::Tenant(_) => Some(CurrentTenant::limit(&connection, schema)?),
             Access::All => None,
         };
-        connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -8192")?;
+        connection.execute_batch("PRAGMA query_only = ON")?;
         connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, VALUE_BYTES_MAX)?;
         if clock.is_virtual() {
             use_clock(&connection, clock)?;
