@@ -80,7 +80,7 @@ fn mirror_rows(Queries { shared, watches, .. }: &Queries) -> Vec<Row<1, 8>> {
 }
 
 fn query_rows(Queries { shared, times, .. }: &Queries) -> Vec<Row<2, 4>> {
-    let row = |(sql, Times { runs, total, longest, scanned }): (Arc<str>, Times)| {
+    let row = |(sql, Times { runs, total, longest, scanned, .. }): (Arc<str>, Times)| {
         let values = [runs as f64, total.as_secs_f64() / runs as f64, longest.as_secs_f64(), scanned as f64];
         Row::new([&shared.definition.name, &one_line(&sql)], values)
     };

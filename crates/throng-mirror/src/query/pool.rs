@@ -2,6 +2,9 @@
 //!
 //! The threads take the queries from a queue. With a semaphore, a future that is not polled would hold a
 //! connection.
+//!
+//! The hand-off to a thread and back costs more than a lookup by an index. So a query whose recent runs were
+//! quick runs *inline*, on its caller's thread. If it then takes longer, it starts again on a thread.
 
 use std::{
     collections::VecDeque,
@@ -11,9 +14,10 @@ use std::{
 
 use parking_lot::Mutex;
 use rusqlite::OpenFlags;
-use throng_runtime::NodeClock;
+use throng_runtime::{__private::catch, NodeClock};
 use tokio::{
     sync::oneshot,
+    task::coop::consume_budget,
     time::{Instant, timeout},
 };
 
@@ -29,6 +33,7 @@ use crate::{
 };
 
 const WAITING_MAX: usize = 10_000;
+const INLINE_TIMEOUT: Duration = Duration::from_millis(1);
 /// A query may write this multiple of its `bytes_max` to temporary files, or twice the mirror's size.
 const TEMPORARY_PER_RESULT_BYTE: u64 = 16;
 
@@ -40,6 +45,8 @@ pub(super) struct Pool {
     threads_max: usize,
     clock: NodeClock,
     queue: Mutex<Queue>,
+    /// One query at a time runs inline, so that a stalled disk blocks only one thread of the callers.
+    inline: Mutex<()>,
 }
 
 #[derive(Default)]
@@ -77,6 +84,7 @@ impl Pool {
             threads_max,
             clock,
             queue: Mutex::default(),
+            inline: Mutex::default(),
         })
     }
 
@@ -84,7 +92,13 @@ impl Pool {
         let limit = job.request.timeout();
         let caller = Arc::new(());
         let (result, answer) = oneshot::channel();
-        self.submit(Task { job, place, caller: Arc::downgrade(&caller), queued_at: Instant::now(), result })?;
+        let task = Task { job, place, caller: Arc::downgrade(&caller), queued_at: Instant::now(), result };
+        if let Some(outcome) = self.read_inline(&task) {
+            // A loop of stale queries has no other point at which it yields.
+            consume_budget().await;
+            return outcome;
+        }
+        self.submit(task)?;
         match timeout(limit, answer).await {
             Ok(Ok(result)) => result,
             _ => Err(ReadError::TimedOut),
@@ -93,6 +107,22 @@ impl Pool {
 
     pub(super) fn close_idle(&self) {
         self.queue.lock().idle.clear();
+    }
+
+    /// Returns `None` if the query needs a thread.
+    fn read_inline(&self, task: &Task) -> Option<Outcome> {
+        let Job { request, interest, .. } = &task.job;
+        // The time of a search depends on its words, and one step of it can be long.
+        let is_search = interest.tables.iter().any(|table| self.schema.tables[*table].has_words());
+        if is_search || task.place.is_memory() || !self.times.is_quick(&request.sql) {
+            return None;
+        }
+        let _only_inline_query = self.inline.try_lock()?;
+        let idle = self.take_idle(task)?;
+        match catch(|| self.read_with(idle, task, INLINE_TIMEOUT.min(request.timeout()))) {
+            Ok(Err(ReadError::TimedOut)) | Err(_) => None,
+            Ok(outcome) => Some(outcome),
+        }
     }
 
     fn submit(self: &Arc<Self>, task: Task) -> Result<(), ReadError> {
@@ -114,7 +144,7 @@ impl Pool {
     fn work(&self) {
         while let Some(task) = self.next_task() {
             if task.caller.strong_count() > 0 {
-                let result = throng_runtime::__private::catch(|| self.read(&task));
+                let result = catch(|| self.read(&task));
                 // The caller may have given up.
                 let _ = task
                     .result
@@ -140,7 +170,7 @@ impl Pool {
 
     fn read(&self, task: &Task) -> Outcome {
         let Task { job, place, .. } = task;
-        let mut idle = match self.take_idle(task) {
+        let idle = match self.take_idle(task) {
             Some(idle) => idle,
             None if place.is_missing() => return Err(ReadError::Damaged),
             None => IdleReader {
@@ -149,8 +179,13 @@ impl Pool {
                 statistics_version: job.summary.statistics_version,
             },
         };
+        self.read_with(idle, task, job.request.timeout())
+    }
+
+    fn read_with(&self, mut idle: IdleReader, task: &Task, timeout: Duration) -> Outcome {
+        let job = &task.job;
         let began = Instant::now();
-        let result = idle.reader.read(job, task.limits());
+        let result = idle.reader.read(job, task.limits(timeout));
         if job.request.is_timed {
             self.times.record(&job.request.sql, began.elapsed(), idle.reader.scanned);
         }
@@ -176,7 +211,7 @@ impl Pool {
 }
 
 impl Task {
-    fn limits(&self) -> Limits {
+    fn limits(&self, timeout: Duration) -> Limits {
         let Job { request, summary, .. } = &self.job;
         let clock = if self.place.is_memory() {
             Clock::Simulated(Duration::ZERO)
@@ -184,6 +219,6 @@ impl Task {
             Clock::Since(self.queued_at)
         };
         let temporary_bytes_max = (request.bytes_max as u64).saturating_mul(TEMPORARY_PER_RESULT_BYTE);
-        Limits::new(self.caller.clone(), request.timeout(), clock, temporary_bytes_max.max(2 * summary.bytes))
+        Limits::new(self.caller.clone(), timeout, clock, temporary_bytes_max.max(2 * summary.bytes))
     }
 }

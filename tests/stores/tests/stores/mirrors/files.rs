@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, sync::atomic::Ordering::SeqCst, time::Duration};
 
-use futures_util::future::join_all;
+use futures_util::{FutureExt, future::join_all};
 use throng::{mirror::Mirror, prelude::*, readiness};
 use throng_test_support::{HANG, Log, Rng, eventually, until};
 
@@ -70,6 +70,22 @@ async fn u85_a_changed_table_and_a_damaged_file_are_built_again_and_readiness_wa
     fs::remove_file(&path).unwrap();
     desk.edit(1, "acme", "second").await;
     assert_eq!(desk.titles().await, ["second"]);
+}
+
+#[tokio::test]
+async fn u87_a_query_that_was_quick_does_not_block_its_caller_when_it_is_slow() {
+    let (_site, _, desk) = start().await;
+    let sql = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?) SELECT count(*) FROM n";
+    let count = |rows: i64| desk.mirror.query::<i64>(sql, rows).allow_stale().timeout(HANG);
+    let make_quick = async || {
+        for _ in 0..100 {
+            assert_eq!(count(1).one().await.unwrap(), 1);
+        }
+    };
+    make_quick().await;
+    assert_eq!(count(100_000).one().await.unwrap(), 100_000);
+    make_quick().await;
+    assert!(count(i64::MAX).one().now_or_never().is_none());
 }
 
 #[tokio::test]
