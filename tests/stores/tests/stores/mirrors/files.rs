@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, sync::atomic::Ordering::SeqCst, time::Duration};
 
-use futures_util::future::join_all;
+use futures_util::{FutureExt, future::join_all};
 use throng::{mirror::Mirror, prelude::*, readiness};
 use throng_test_support::{HANG, Log, Rng, eventually, until};
 
@@ -73,6 +73,22 @@ async fn u85_a_changed_table_and_a_damaged_file_are_built_again_and_readiness_wa
 }
 
 #[tokio::test]
+async fn u87_a_query_that_was_quick_does_not_block_its_caller_when_it_is_slow() {
+    let (_site, _, desk) = start().await;
+    let sql = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?) SELECT count(*) FROM n";
+    let count = |rows: i64| desk.mirror.query::<i64>(sql, rows).allow_stale().timeout(HANG);
+    let make_quick = async || {
+        for _ in 0..100 {
+            assert_eq!(count(1).one().await.unwrap(), 1);
+        }
+    };
+    make_quick().await;
+    assert_eq!(count(100_000).one().await.unwrap(), 100_000);
+    make_quick().await;
+    assert!(count(i64::MAX).one().now_or_never().is_none());
+}
+
+#[tokio::test]
 async fn u85_a_file_of_version_1_is_kept() {
     opens_without_its_store(include_bytes!("version-1.sqlite")).await;
 }
@@ -94,14 +110,15 @@ async fn opens_without_its_store(file: &[u8]) {
     assert!(desk.titles().await.is_empty());
 }
 
-/// A row that is written again gets another rowid.
+/// A build would give the rows the rowids 1 and 2.
 #[tokio::test]
 async fn u85_a_deploy_builds_only_what_has_changed_and_the_same_program_reads_nothing() {
     let (_site, backend, mut desk) = start().await;
-    desk.comment(1, [0], "text").await;
     desk.edit(2, "acme", "second").await;
+    desk.tickets.via(1).discard().await.unwrap();
     desk.mirror.catch_up().await.unwrap();
     desk.edit(1, "acme", "edited").await;
+    desk.comment(1, [0], "text").await;
     let rowids = async |desk: &Desk| desk.select::<u32>("SELECT rowid FROM tickets ORDER BY id", ()).await;
     assert_eq!(rowids(&desk).await, [3, 2]);
 
