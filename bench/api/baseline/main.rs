@@ -93,5 +93,5 @@ async fn article_by_id(
 
 async fn totals(services: State<Services>) -> Result<Json<(u32, u32, u32)>, HttpError> {
     let articles = services.mirror.query::<u32>("SELECT count(DISTINCT slug) FROM articles", ());
-    Ok(Json((articles.one().await?, 0, 0)))
+    Ok(Json((articles.all().await?[0], 0, 0)))
 }
