@@ -33,7 +33,7 @@ pub(crate) fn run(shell: &mut Shell) -> Outcome {
         Ok(project) => {
             // The benchmarks run only on Linux.
             shell.run_all([
-                clippy(&workspace::root(), &["throng-bench", "throng-chat-bench"]),
+                clippy(&workspace::root(), &["throng-bench", "throng-api-bench", "throng-chat-bench"]),
                 clippy(project.folder(), &[]),
             ])
         }
