@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 use throng::{durable::Store, prelude::*, queries::Collection, web::axum};
+use throng_test::json;
 
 #[derive(Default, serde::Serialize, Deserialize)]
 pub(crate) struct Room {
@@ -41,8 +42,8 @@ impl Channel for RoomChannel {
         let Event::Say { id, text } = event;
         let room = socket.assigns().via(socket.topic().to_owned());
         let number = room.say(text.clone()).idempotency_key(id.to_string()).await?;
-        socket.broadcast_from("said", (number, text))?;
-        Ok(Reply::ok(number))
+        socket.broadcast_from("said", json!({ "number": number, "text": text }))?;
+        Ok(Reply::ok(json!({ "number": number })))
     }
 }
 

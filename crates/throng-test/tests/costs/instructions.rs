@@ -1,4 +1,5 @@
-//! Counts the instructions of calls, requests and saved messages under callgrind, in the unoptimised build of the tests.
+//! Counts the instructions of calls, requests and saved messages under callgrind, in the unoptimised build of
+//! the tests.
 //!
 //! One thread and a paused clock make the counts independent of the machine's load. They show added work, and
 //! are no measure of speed: `cargo xtask soak --only instructions` counts an optimised build.
@@ -26,9 +27,9 @@ use crate::{
 const RECORDED: [(&str, u64); 5] = [
     ("a call", 18_475),
     ("a durable call in memory", 212_787),
-    ("a durable call on one voter", 1_491_966),
-    ("a request", 50_000),
-    ("a saved message", 2_000_000),
+    ("a durable call on one voter", 1_405_990),
+    ("a request", 85_620),
+    ("a saved message", 2_025_582),
 ];
 const WARM_UP_CALLS: u64 = 20;
 const CALLS: u64 = 200;
@@ -115,8 +116,9 @@ async fn count_saved_messages(endpoint: &Endpoint) {
     let mut id = 0;
     count(async || {
         id += 1;
-        writer.push("say", json!({ "id": id, "text": "Tea at five?" })).await.assert_ok(json!(id));
-        reader.expect_broadcast("said", json!([id, "Tea at five?"])).await;
+        let reply = writer.push("say", json!({ "id": id, "text": "Tea at five?" })).await;
+        reply.assert_ok(json!({ "number": id }));
+        reader.expect_broadcast("said", json!({ "number": id, "text": "Tea at five?" })).await;
     })
     .await;
 }

@@ -100,7 +100,7 @@ async fn a_room_loses_and_doubles_no_message_when_its_node_is_killed() {
 #[tokio::test]
 async fn each_request_of_a_burst_is_logged_while_the_node_runs() {
     let (folder, port) = (tempdir().unwrap(), free_port());
-    let mut node = Program::start_merged(&mut rooms(folder.path(), port, &[]));
+    let mut node = Program::start_merged(rooms(folder.path(), port, &[]).env("ROOMS__LOG", "info"));
     node.wait_for("Page: ").await;
     for _ in 0..50 {
         assert_eq!(Request::get(([127, 0, 0, 1], port).into(), "/settings").send().await.status, 200);
