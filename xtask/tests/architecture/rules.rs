@@ -56,7 +56,7 @@ const ACCOUNTS: u32 = 21;
 const API: u32 = 9;
 
 /// How many rules new projects, their deployment and load tests have.
-const TOOLS: u32 = 41;
+const TOOLS: u32 = 43;
 
 /// How many rules a node in an Erlang cluster has.
 const ERLANG: u32 = 32;
