@@ -27,8 +27,8 @@ pub struct DurableOptions {
     /// Messages that would start more processes than this are refused as overloaded. Default: 1 million.
     pub processes_max: usize,
     /// A memory budget of its own, beyond which its longest idle processes are passivated early. By default,
-    /// the `Durable`s of a node share a quarter of the memory of the machine or its container, and its records
-    /// share 32 MiB.
+    /// the `Durable`s of a node share a quarter of the memory of the machine or its container, and its
+    /// records share 32 MiB.
     ///
     /// A process counts as 8 KiB, and four times its encoded state.
     pub memory_bytes_max: Option<usize>,
