@@ -106,11 +106,10 @@ fn find_limit(options: &Options, stages: &Stages, is_interrupted: &AtomicBool) -
         if !has_passed {
             verdict = outcome.verdict();
         }
-        let next = search.next_clients().filter(|_| !is_interrupted.load(Relaxed));
-        match next {
-            Some(next) => clients = next,
-            None if has_passed => break outcome,
-            None => break best.unwrap_or(outcome),
+        match search.next_clients() {
+            Some(next) if !is_interrupted.load(Relaxed) => clients = next,
+            _ if has_passed => break outcome,
+            _ => break best.unwrap_or(outcome),
         }
         if has_passed {
             best = Some(outcome);
