@@ -325,6 +325,19 @@ impl Backend for RaftBackend {
         Box::pin(compact_all(&self.member))
     }
 
+    fn upgrade(&self) -> BackendFuture<'_, ()> {
+        Box::pin(async {
+            match Request::new(&self.member, Operation::Upgrade, true).send().await {
+                Ok((_, Reply::Done)) => Ok(()),
+                Ok(_) => Err(unexpected()),
+                Err(StoreError::Invalid(_)) => Err(StoreError::unavailable(
+                    "the leader runs an earlier release of Throng; deploy this release on all voters first",
+                )),
+                Err(error) => Err(error),
+            }
+        })
+    }
+
     fn replication(&self) -> Option<Replication> {
         Some(self.member.view.borrow().replication())
     }

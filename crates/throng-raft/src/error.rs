@@ -7,7 +7,7 @@ use std::{
 
 use throng_durable::{BackupError, StoreId};
 use throng_store::{
-    __private::{VOTER_LOG_NAME, shell_word},
+    __private::{VOTER_LOG_NAME, VOTER_TAIL_NAME, shell_word},
     OpenStoreError,
 };
 
@@ -168,7 +168,8 @@ mod tests {
 }
 
 fn advice_for_damage(file: &Path) -> String {
-    match file.parent().filter(|_| file.ends_with(VOTER_LOG_NAME)).map(shell_word) {
+    let is_of_log = file.ends_with(VOTER_LOG_NAME) || file.ends_with(VOTER_TAIL_NAME);
+    match file.parent().filter(|_| is_of_log).map(shell_word) {
         Some(folder) => {
             format!("save its other data with `throng store recover rescued.backup --folder {folder}`")
         }

@@ -75,9 +75,8 @@ impl VoterHooks for LayoutHooks {
         let mut options = self.0.options.clone();
         options.name = format!("shard-{name}");
         options.expect_id = id;
-        let role = Role::default();
-        role.accept_shards(false);
-        role.note_layout();
+        let home = Arc::downgrade(&self.0);
+        let role = Role::of_shard(move || home.upgrade().is_some_and(|home| home.is_upgraded()));
         Box::pin(async move {
             let opened = RaftBackend::open(&self.0.cluster, &folder, voters, options, role).await;
             opened.map_err(StoreError::unavailable)

@@ -156,6 +156,7 @@ impl Member {
             voters: self.voters.clone(),
             has_seed: own.files.as_ref().is_some_and(Files::has_seed),
             seed_shard: own.files.as_ref().and_then(|files| files.seed.shard()),
+            is_upgraded: identity.as_ref().is_some_and(|identity| identity.is_upgraded),
             founding: identity.and_then(|identity| identity.founding),
             stage: own
                 .voter
@@ -183,6 +184,12 @@ impl Member {
         for node in self.cluster.nodes() {
             let _ = self.port.notify(&node.name, lane, &message);
         }
+    }
+
+    /// Whether the store, or the home that has opened it as a shard, is new or was upgraded (U123).
+    pub(crate) fn is_upgraded(&self) -> bool {
+        let has_upgraded_voter = self.view.borrow().running().any(|(_, standing, _)| standing.is_upgraded);
+        has_upgraded_voter || self.role.is_home_upgraded()
     }
 
     pub(crate) fn outage(&self) -> Option<StoreError> {

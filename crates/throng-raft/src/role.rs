@@ -17,9 +17,25 @@ pub(crate) struct Role {
     following: Mutex<Following>,
     /// Whether the store has a layout, which then chooses its voters.
     has_layout: AtomicBool,
+    /// For a shard of a layout: asks whether its home is new or was upgraded.
+    is_home_upgraded: Option<Box<dyn Fn() -> bool + Send + Sync>>,
 }
 
 impl Role {
+    /// The role of a shard that the layout of a home has opened.
+    pub(crate) fn of_shard(is_home_upgraded: impl Fn() -> bool + Send + Sync + 'static) -> Role {
+        Role {
+            is_home: OnceLock::from(false),
+            has_layout: AtomicBool::new(true),
+            is_home_upgraded: Some(Box::new(is_home_upgraded)),
+            ..Role::default()
+        }
+    }
+
+    pub(crate) fn is_home_upgraded(&self) -> bool {
+        self.is_home_upgraded.as_ref().is_some_and(|ask| ask())
+    }
+
     pub(crate) fn accept_shards(&self, is_home: bool) {
         self.is_home.get_or_init(|| is_home);
     }

@@ -118,7 +118,7 @@ const THIRD: Release = Release {
     npm_folders: &[],
     programs: &["bank", "carts", "chat", "durable-chaos-node", "room-node", "throng"],
     tests: &[
-        ("bank", "released:: --skip z16_ --skip u72_"),
+        ("bank", "released:: --skip z16_ --skip u72_ --skip u123_"),
         ("chaos", "released:: --skip released::workloads::"),
         ("programs", "released::"),
         ("shards", "backends::released::"),
@@ -183,7 +183,7 @@ const FIFTH: Release = Release {
     hooks: hooks::OF_0_1_4,
     npm_folders: &["examples/desk"],
     programs: &["bank", "desk", "throng"],
-    tests: &[("bank", "released::u72_"), ("desk", "released::")],
+    tests: &[("bank", "released::u72_ released::u123_"), ("desk", "released::")],
     chat_scripts: &[],
     projects: &[PLAIN, CLUSTER_WITH_GENERATORS, WORKSPACE, APP],
     tested_projects: &[APP],

@@ -104,10 +104,10 @@ pub(super) enum StoreCommand {
         #[arg(long, value_name = "NAME")]
         shard: Option<String>,
     },
-    /// Gives a folder from before release 0.1.4 the log that makes large stores fast.
+    /// Gives a store of an earlier release the current format of its log, which makes commits cheaper.
     ///
-    /// It copies no data, and the store keeps serving. After a crash, earlier releases refuse the folder
-    /// until this release has opened and closed it. Voters and PostgreSQL need no upgrade.
+    /// It copies no data, and the store keeps serving. After a crash, earlier releases refuse a folder until
+    /// this release has opened and closed it. PostgreSQL needs no upgrade.
     Upgrade {
         /// The shard of a sharded store. Default: the home.
         #[arg(long, value_name = "NAME")]

@@ -9,7 +9,10 @@ use serde_json::json;
 use throng_durable::BackupSize;
 use throng_raft::{OpenRaftError, RecoverError, Recovered};
 use throng_runtime::Node;
-use throng_store::{__private::shell_word, OpenStoreError};
+use throng_store::{
+    __private::{VOTER_TAIL_NAME, shell_word},
+    OpenStoreError,
+};
 use tokio::sync::watch;
 
 use super::{interrupts::Interrupts, output::Output, staging::OLD_FILES_PREFIX, text};
@@ -47,8 +50,10 @@ fn report_text(recovered: &Recovered, file: &Path, folder: &Path) -> String {
     };
     let folder = path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
     let old = shell_word(&folder.join(format!("{OLD_FILES_PREFIX}XXXXXX")));
+    let tail = folder.join(VOTER_TAIL_NAME);
+    let tail = if tail.exists() { format!(" {}", shell_word(&tail)) } else { String::new() };
     let folder = shell_word(&folder);
-    let move_away = format!("mv {folder}/*.redb \"$(mktemp -d {old})\"");
+    let move_away = format!("mv {folder}/*.redb{tail} \"$(mktemp -d {old})\"");
     let restore = format!("throng store restore {} --folder {folder}", shell_word(file));
     if !is_voter {
         return format!(

@@ -19,10 +19,11 @@ use throng_store::__private::{
 
 const STAGING: &str = "restore.partial";
 /// What a node or a new file system leaves in a folder, apart from a store. None of it is in the way.
-const LEFTOVERS: [&str; 14] = [
+const LEFTOVERS: [&str; 15] = [
     "lost+found",
     "last-store",
     "log.redb",
+    "log.tail",
     "mirrors",
     "replica-checksums.redb",
     "replica.redb.compacting",

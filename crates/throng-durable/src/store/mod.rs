@@ -240,14 +240,16 @@ impl Store {
         self.0.backend.compact().await
     }
 
-    /// Gives a folder from before release 0.1.4 the log that makes large stores fast, while it serves.
+    /// Gives a store of an earlier release the current format of its log, which makes commits cheaper. The
+    /// store keeps serving, and no data is copied.
     ///
-    /// Earlier releases then refuse the folder after a crash, until this release has opened and closed it.
-    /// Other stores need no upgrade.
+    /// Earlier releases then refuse a folder after a crash, until this release has opened and closed it. The
+    /// voters of a replicated store follow their leader within seconds. PostgreSQL needs no upgrade.
     ///
     /// # Errors
     ///
-    /// [`Unavailable`](StoreError::Unavailable) if the store is closed, or its disk fails.
+    /// [`Unavailable`](StoreError::Unavailable) if the store is closed, its disk fails, or its leader runs
+    /// an earlier release.
     ///
     /// # Cancel safety
     ///

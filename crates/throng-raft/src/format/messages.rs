@@ -126,6 +126,8 @@ pub(crate) enum Operation {
     ReadJournal(Option<LogPosition>),
     /// Gives [`Reply::Done`] if no voter or learner has this name, and otherwise [`Reply::Pending`].
     ConfirmRemoval(String),
+    /// Allows tails for the logs of all voters. Release 0.1.4 refuses it as invalid.
+    Upgrade,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

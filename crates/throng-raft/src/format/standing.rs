@@ -44,6 +44,9 @@ pub(crate) struct Standing {
     /// A folder with files that it has set aside, and that may have commits which the store lacks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) set_aside: Option<String>,
+    /// Whether its log may have a tail. The other voters of its store then allow one too (U123).
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(crate) is_upgraded: bool,
 }
 
 /// The proposal from which a store was created (U29).

@@ -4,12 +4,14 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use throng_durable::shards::HOME;
 use throng_store::{
-    __private::{Folder, REPLICA_NAME, VOTER_LOG_NAME, shell_word},
+    __private::{Folder, REPLICA_NAME, VOTER_LOG_NAME, VOTER_TAIL_NAME, shell_word},
     OpenStoreError,
 };
 
 /// The subfolder with a folder for each further shard.
 pub(crate) const SHARDS_FOLDER: &str = "shards";
+/// The files of a voter that have data, in the order in which they are set aside.
+const FILE_NAMES: [&str; 3] = [VOTER_LOG_NAME, VOTER_TAIL_NAME, REPLICA_NAME];
 const SET_ASIDE_FOLDER: &str = "set-aside";
 /// An application keeps its mirrors in this subfolder.
 const MIRRORS_FOLDER: &str = "mirrors";
@@ -56,7 +58,7 @@ impl Copies {
 /// The note is first, so that no crash leaves the files without it. The log is next: after a crash in
 /// between, the folder counts as damaged, and does not vote.
 pub(crate) fn set_aside(folder: &Folder, loss: Option<&str>) -> Result<PathBuf, OpenStoreError> {
-    let names = Vec::from_iter([VOTER_LOG_NAME, REPLICA_NAME].into_iter().filter(|name| folder.has(name)));
+    let names = Vec::from_iter(FILE_NAMES.into_iter().filter(|name| folder.has(name)));
     let is_taken = |place: &String| {
         let has = |name: &str| folder.has(&format!("{place}{name}"));
         has(NOTE_NAME) && names.iter().any(|name| has(name))
@@ -80,8 +82,7 @@ pub(crate) fn set_aside(folder: &Folder, loss: Option<&str>) -> Result<PathBuf, 
 
 /// The files that were set aside. It blocks.
 pub(super) fn set_aside_files(folder: &Folder) -> Vec<PathBuf> {
-    let names = used_places(folder)
-        .flat_map(|place| [VOTER_LOG_NAME, REPLICA_NAME].map(|name| format!("{place}{name}")));
+    let names = used_places(folder).flat_map(|place| FILE_NAMES.map(|name| format!("{place}{name}")));
     names.filter(|name| folder.has(name)).map(|name| folder.path_of(&name)).collect()
 }
 
@@ -104,7 +105,7 @@ fn places() -> impl Iterator<Item = String> {
     [format!("{SET_ASIDE_FOLDER}/")].into_iter().chain(further)
 }
 
-/// `subfolder` is empty, or ends with a slash.
+/// `subfolder` is empty, or ends with a slash. A tail cannot be read without its log.
 fn has_files(folder: &Folder, subfolder: &str) -> bool {
     [VOTER_LOG_NAME, REPLICA_NAME].iter().any(|name| folder.has(&format!("{subfolder}{name}")))
 }

@@ -5,7 +5,7 @@ use std::{io, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use throng_durable::Space;
 use throng_store::{
-    __private::{DiskSpace, Folder, IMPORTED_FILE_NAME, VOTER_LOG_NAME, checksums_name},
+    __private::{DiskSpace, Folder, IMPORTED_FILE_NAME, VOTER_LOG_NAME, VOTER_TAIL_NAME, checksums_name},
     OpenStoreError,
 };
 
@@ -14,6 +14,7 @@ use super::{
     copies::{set_aside_files, set_aside_with_note},
     database::{Compaction, Database, OpenFile},
     log_file::{self, Identity},
+    log_tail::Tail,
     replica,
     snapshot::INCOMING_FILE_NAME,
 };
@@ -111,14 +112,14 @@ impl Files {
 
     /// Deletes the closed files of the voter with this name, unless they belong to another store.
     ///
-    /// The log is last, because a repeat after a crash needs its identity.
+    /// The log and its tail are last, because a repeat after a crash needs the identity in the log.
     pub(crate) fn delete(
         folder: &Folder,
         name: &str,
         is_own_store: impl FnOnce(&Founding) -> bool,
     ) -> Result<(), OpenRaftError> {
         if !Files::exist(folder) {
-            return Ok(());
+            return Ok(folder.remove(VOTER_TAIL_NAME)?);
         }
         let identity = Files::identity_in(folder)?;
         if identity.name != name || !identity.founding.as_ref().is_none_or(is_own_store) {
@@ -130,7 +131,7 @@ impl Files {
             folder.remove(file)?;
             folder.remove(&checksums_name(file))?;
         }
-        Ok(())
+        Ok(folder.remove(VOTER_TAIL_NAME)?)
     }
 
     /// Whether the closed files belong to this voter of this store, as far as they can be read.
@@ -176,12 +177,13 @@ impl Files {
         let database = Database::new(folder, OpenFile::open(folder, VOTER_LOG_NAME, LOG_CACHE_BYTES, true)?);
         let damaged = |error: io::Error| OpenRaftError::damaged(path.clone(), error);
         let version = database.block_on(log_file::read_version).map_err(damaged)?;
-        if version > log_file::SHARD_VERSION {
+        if version > log_file::TAIL_VERSION {
             return Err(OpenStoreError::NewerFormat { path, version }.into());
         }
+        let tail = Tail::recover(&database)?;
         let contents = database.block_on(log_file::read_contents).map_err(damaged)?;
         Ok(Files {
-            log: Log::new(database, contents),
+            log: Log::new(database, tail, contents),
             replica: Arc::default(),
             seed: Seed::default(),
             misplaced_restore: None,
@@ -222,6 +224,7 @@ impl Files {
     /// Reads the share of the files that is due after `step`. It fails if one is damaged, deleted or
     /// replaced.
     pub(crate) async fn scrub(&self, step: Duration, interval: Duration) -> io::Result<()> {
+        self.log.scrub_tail().await?;
         self.log.database().scrub(step, interval).await?;
         match self.replica() {
             Some(replica) => replica.database().scrub(step, interval).await,
@@ -256,6 +259,7 @@ impl Files {
     /// Gives the free space of the log back to the file system.
     pub(crate) async fn compact_log(&self, compaction: Compaction) -> io::Result<()> {
         self.log.flush().await?;
+        self.log.end_tail().await?;
         self.log.database().compact(compaction).await
     }
 
@@ -283,12 +287,14 @@ impl Files {
 
     /// Syncs and releases the files.
     pub(crate) fn close(&self) -> io::Result<()> {
+        let merged = self.log.close_tail();
         let closed = Vec::from_iter(self.databases().map(|database| database.close()));
-        closed.into_iter().collect()
+        closed.into_iter().collect::<io::Result<()>>().and(merged)
     }
 
     /// Releases the files as a crash does.
     pub(crate) fn release(&self) {
+        self.log.release_tail();
         for database in self.databases() {
             database.release();
         }
@@ -297,7 +303,7 @@ impl Files {
     /// As [`release`](Self::release), but waits for no disk: a file that is in use is released after its
     /// operation.
     pub(crate) fn release_soon(self) {
-        if !self.databases().all(|database| database.try_release()) {
+        if !(self.log.try_release_tail() && self.databases().all(|database| database.try_release())) {
             drop(self.log.database().folder.clone().run(move || self.release()));
         }
     }

@@ -1,7 +1,7 @@
 //! The log of a voter, for openraft.
 //!
-//! Appended entries can be read at once, from memory. One writer syncs all waiting changes in one
-//! transaction, in their order. Memory keeps the entries that are not synced, and a few of the last.
+//! Appended entries can be read at once, from memory. One writer syncs all waiting changes together,
+//! in their order. Memory keeps the entries that the log's file lacks, and a few of the last.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -18,6 +18,7 @@ use openraft::{
     storage::{IOFlushed, RaftLogStorage},
 };
 use parking_lot::Mutex;
+use throng_store::__private::Connection;
 use tokio::{
     sync::{Notify, oneshot},
     time::Instant,
@@ -28,6 +29,7 @@ use super::{
     database::Database,
     log_file::{self, Change, Contents, Identity},
     log_sizes::LogSizes,
+    log_tail::{Place, Tail},
 };
 use crate::types::{Entry, LogId, Types, Vote, VoterId};
 
@@ -45,8 +47,12 @@ pub(crate) struct Log(Arc<Shared>);
 
 struct Shared {
     database: Arc<Database>,
+    /// It is locked during each sync.
+    tail: Mutex<Tail>,
     state: Mutex<State>,
     has_work: Notify,
+    /// Changes of the identity take turns, so that none undoes another.
+    identity_turn: tokio::sync::Mutex<()>,
 }
 
 struct State {
@@ -58,7 +64,7 @@ struct State {
     cached: BTreeMap<u64, Entry>,
     cached_bytes: usize,
     /// The first index that the file may lack.
-    unsynced_from: u64,
+    missing_from: u64,
     waiting: Vec<(Change, Waiter)>,
     last: Option<LogId>,
     /// The index of the last entry that began a term, changed the membership, or was there at the start.
@@ -78,7 +84,11 @@ enum Waiter {
 }
 
 impl Log {
-    pub(super) fn new(database: Arc<Database>, Contents { identity, vote, purged, sizes }: Contents) -> Log {
+    pub(super) fn new(
+        database: Arc<Database>,
+        tail: Tail,
+        Contents { identity, vote, purged, sizes }: Contents,
+    ) -> Log {
         let state = State {
             identity,
             vote,
@@ -87,18 +97,25 @@ impl Log {
             sizes,
             cached: BTreeMap::new(),
             cached_bytes: 0,
-            unsynced_from: 0,
+            missing_from: 0,
             waiting: Vec::new(),
             last: None,
             syncs: VecDeque::new(),
             replica: None,
             lost_entries: 0,
         };
-        Log(Arc::new(Shared { database, state: Mutex::new(state), has_work: Notify::new() }))
+        Log(Arc::new(Shared {
+            database,
+            tail: Mutex::new(tail),
+            state: Mutex::new(state),
+            has_work: Notify::new(),
+            identity_turn: tokio::sync::Mutex::default(),
+        }))
     }
 
     /// Writes the changes of all handles, until the file fails.
     pub(crate) async fn write_changes(&self) -> io::Error {
+        let mut last_appended = None;
         loop {
             let waiting = mem::take(&mut self.0.state.lock().waiting);
             if waiting.is_empty() {
@@ -106,16 +123,20 @@ impl Log {
                 continue;
             }
             let (changes, waiters): (Vec<_>, Vec<_>) = waiting.into_iter().unzip();
-            let last_appended = changes.iter().rev().find_map(|change| match change {
+            let appended = changes.iter().rev().find_map(|change| match change {
                 Change::Append(entries) => entries.last().map(|entry| entry.log_id),
                 _ => None,
             });
+            last_appended = appended.or(last_appended);
             let began = Instant::now();
-            let written = self.0.database.sync(|connection| log_file::write(connection, changes)).await;
+            let may_have_tail = self.is_upgraded();
+            let write = self.on_tail(move |tail, connection| tail.write(connection, changes, may_have_tail));
+            let written = self.0.database.sync(write).await;
             self.0.state.lock().note_sync(began);
-            if let (Ok(()), Some(last)) = (&written, last_appended) {
-                self.0.state.lock().mark_synced(last);
+            if let (Ok(Place::File), Some(last)) = (&written, last_appended) {
+                self.0.state.lock().mark_in_file(last);
             }
+            let written = written.map(drop);
             for waiter in waiters {
                 waiter.answer(&written);
             }
@@ -125,17 +146,75 @@ impl Log {
         }
     }
 
+    /// Makes an operation on the log's file of one that also needs its tail.
+    fn on_tail<T, F: FnOnce(&mut Tail, &Connection) -> Result<T, redb::Error>>(
+        &self,
+        operation: F,
+    ) -> impl FnOnce(&Connection) -> Result<T, redb::Error> + use<T, F> {
+        let shared = self.0.clone();
+        move |connection| operation(&mut shared.tail.lock(), connection)
+    }
+
+    /// Whether the log may have a tail (U123).
+    pub(crate) fn is_upgraded(&self) -> bool {
+        self.0.state.lock().identity.is_upgraded
+    }
+
     pub(crate) fn identity(&self) -> Identity {
         self.0.state.lock().identity.clone()
     }
 
     /// The identity changes when it is synced.
     pub(crate) async fn change_identity(&self, change: impl FnOnce(&mut Identity)) -> io::Result<()> {
+        let _turn = self.0.identity_turn.lock().await;
         let mut identity = self.identity();
         change(&mut identity);
         self.write(Change::Identity(identity.clone())).await?;
         self.0.state.lock().identity = identity;
         Ok(())
+    }
+
+    /// Allows a tail from now on.
+    pub(crate) async fn upgrade(&self) -> io::Result<()> {
+        if self.is_upgraded() {
+            return Ok(());
+        }
+        self.change_identity(|identity| identity.is_upgraded = true).await
+    }
+
+    pub(super) async fn scrub_tail(&self) -> io::Result<()> {
+        self.0.database.run(self.on_tail(Tail::scrub)).await
+    }
+
+    /// Removes the tail, which may still have the data of purged entries.
+    pub(super) async fn end_tail(&self) -> io::Result<()> {
+        self.0.database.sync(self.on_tail(Tail::end)).await
+    }
+
+    /// Completes the log's file, so that earlier releases can open it. It blocks.
+    pub(super) fn close_tail(&self) -> io::Result<()> {
+        if self.0.tail.lock().is_released() {
+            return Ok(());
+        }
+        let close = self.on_tail(|tail, connection| {
+            let ended = tail.end(connection);
+            tail.release();
+            ended
+        });
+        // A file that was overwritten must not be written to.
+        let closed = self.0.database.block_on(|_| Ok(())).and_then(|()| self.0.database.block_on(close));
+        self.release_tail();
+        closed
+    }
+
+    /// It waits for a running sync.
+    pub(super) fn release_tail(&self) {
+        self.0.tail.lock().release();
+    }
+
+    /// As [`release_tail`](Self::release_tail), unless a sync runs. Returns whether it has released the tail.
+    pub(super) fn try_release_tail(&self) -> bool {
+        self.0.tail.try_lock().map(|mut tail| tail.release()).is_some()
     }
 
     /// Syncs the first entry of a blank log, before openraft starts.
@@ -299,13 +378,13 @@ impl State {
         self.cached.range(range).map(|(_, entry)| entry).take_while(has_room).cloned().collect()
     }
 
-    fn mark_synced(&mut self, last: LogId) {
+    fn mark_in_file(&mut self, last: LogId) {
         // The entry may have been replaced during the sync.
         if self.cached.get(&last.index).is_some_and(|entry| entry.log_id == last) {
-            self.unsynced_from = last.index + 1;
+            self.missing_from = last.index + 1;
         }
         while self.cached_bytes > CACHED_BYTES_MAX
-            && let Some(first) = self.cached.first_entry().filter(|first| *first.key() < self.unsynced_from)
+            && let Some(first) = self.cached.first_entry().filter(|first| *first.key() < self.missing_from)
         {
             self.cached_bytes -= size(&first.remove());
         }
@@ -409,7 +488,7 @@ impl RaftLogStorage<Types> for Log {
         state.last = last;
         state.forget(first..);
         state.sizes.truncate(first);
-        state.unsynced_from = state.unsynced_from.min(first);
+        state.missing_from = state.missing_from.min(first);
         Ok(())
     }
 

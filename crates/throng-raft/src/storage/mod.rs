@@ -1,8 +1,9 @@
-//! The two files of a voter (U32).
+//! The files of a voter (U32).
 //!
 //! | file | contents | synced |
 //! |---|---|---|
 //! | `log.redb` | the voter's name and id, the store's founding, its vote, the log | before each acknowledgement |
+//! | `log.tail` | the last entries of the log, until `log.redb` takes them over (U123) | the same |
 //! | `replica.redb` | the data, with the index of the last applied entry | by each checkpoint of its write buffer (U71) |
 //!
 //! The log is purged only up to what the replica has synced, so a restart applies the rest again.
@@ -19,6 +20,7 @@ mod journal;
 mod log;
 mod log_file;
 mod log_sizes;
+mod log_tail;
 mod replica;
 mod seed;
 mod snapshot;

@@ -37,7 +37,7 @@ pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding>
             (Step::Start, Some(founding)) => return Ok(founding),
             (_, Some(founding)) if !files.log.is_blank() => return Ok(founding),
             (Step::Accept(founding), _) => {
-                sync(member, files, founding, "joined").await?;
+                sync(member, files, founding, false, "joined").await?;
                 continue;
             }
             (step @ Step::Propose { .. }, _) if has_heard_all => {
@@ -87,7 +87,9 @@ async fn create(member: &Member, files: &Files, step: Step, began: Instant) -> i
     let is_current = decide(member, began) == step;
     let (Step::Propose { members, seed, shard }, true) = (step, is_current) else { return Ok(()) };
     let new_id = StoreId(u128::from(member.port.random()) << 64 | u128::from(member.port.random()));
-    sync(member, files, Founding { store: shard.unwrap_or(new_id), members, seed }, "created").await
+    // A further shard, or the data of a one-node store, continues a store whose deploy may be rolled back.
+    let is_new = seed.is_none() && !member.role.is_further_shard();
+    sync(member, files, Founding { store: shard.unwrap_or(new_id), members, seed }, is_new, "created").await
 }
 
 fn decide(member: &Member, began: Instant) -> Step {
@@ -101,9 +103,21 @@ fn decide(member: &Member, began: Instant) -> Step {
     next_step(member.name(), &own, &all, view.pinned())
 }
 
-async fn sync(member: &Member, files: &Files, founding: Founding, change: &str) -> io::Result<()> {
+async fn sync(
+    member: &Member,
+    files: &Files,
+    founding: Founding,
+    is_new: bool,
+    change: &str,
+) -> io::Result<()> {
     let what = format!("has {change} the store {}", founding.store);
-    files.log.change_identity(|identity| identity.founding = Some(founding)).await?;
+    files
+        .log
+        .change_identity(|identity| {
+            identity.founding = Some(founding);
+            identity.is_upgraded = is_new;
+        })
+        .await?;
     member.standing_changed.notify_one();
     member.report(member.name(), change, &what);
     Ok(())
@@ -138,6 +152,9 @@ impl Voter {
             sleep(RETRY_PAUSE).await;
         }
         if gives_seed {
+            if self.has_restored_backup().await {
+                self.files.log.upgrade().await?;
+            }
             self.files.seed.put_aside().await?;
             self.files.log.change_identity(|identity| identity.has_given_seed = true).await?;
             member.report(
@@ -148,6 +165,13 @@ impl Voter {
             );
         }
         Ok(())
+    }
+
+    /// A restored backup becomes a new store. A recovered shard continues its old one.
+    async fn has_restored_backup(&self) -> bool {
+        let folder = self.member.folder.clone();
+        let is_restored = self.member.folder.run(move || Seed::is_restored(&folder)).await;
+        is_restored == Some(true) && self.files.seed.shard().is_none()
     }
 
     async fn import_seed(&self, proposer: &Proposer, seed: ReplicaExport) -> Result<(), StoreError> {

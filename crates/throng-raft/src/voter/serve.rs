@@ -180,6 +180,12 @@ impl Voter {
                 self.confirm_leadership().await?;
                 Ok(if self.has_removed(&name) { Reply::Done } else { Reply::Pending })
             }
+            Operation::Upgrade => {
+                self.confirm_leadership().await?;
+                self.files.log.upgrade().await.map_err(text)?;
+                self.member.standing_changed.notify_one();
+                Ok(Reply::Done)
+            }
             Operation::SetVoters(names) => {
                 self.confirm_leadership().await?;
                 self.want_voters(names)

@@ -29,11 +29,20 @@ impl Voter {
             self.keep_writing_checkpoints(),
             self.keep_timing_syncs(),
             self.fit_log_to_limit(),
+            self.follow_upgrade(),
         );
         match ended {
             Ok((never, ..)) => match never {},
             Err(error) => error,
         }
+    }
+
+    /// Allows a tail for this voter's log when the rest of the store does (U123).
+    async fn follow_upgrade(&self) -> io::Result<()> {
+        while !self.files.log.is_upgraded() && !self.member.is_upgraded() {
+            sleep(INTERVAL).await;
+        }
+        self.files.log.upgrade().await
     }
 
     async fn keep_scrubbing(&self) -> io::Result<Infallible> {

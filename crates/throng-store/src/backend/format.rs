@@ -34,6 +34,8 @@ type RowChange<'a> = (TableId, &'a [u8], Option<&'a [u8]>);
 pub const FILE_NAME: &str = "store.redb";
 /// The log of a voter. Its folder must not be opened as the store of one node.
 pub const VOTER_LOG_NAME: &str = "log.redb";
+/// The last entries of that log, while its voter runs and after a crash.
+pub const VOTER_TAIL_NAME: &str = "log.tail";
 pub const REPLICA_NAME: &str = "replica.redb";
 /// The name of a one-node store's file when its data is in a replicated store.
 pub const IMPORTED_FILE_NAME: &str = "store.imported.redb";

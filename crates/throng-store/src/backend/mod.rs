@@ -50,8 +50,12 @@ pub mod __private {
             restored::{RESTORED_MARKER, failed_restore_marker},
             rewrite::rewrite,
             store_file::{Connection, StoreFile},
+            tail_file::TailFile,
         },
-        format::{Bytes, FILE_NAME, IMPORTED_FILE_NAME, LOG_NAME, REPLICA_NAME, TableId, VOTER_LOG_NAME},
+        format::{
+            Bytes, FILE_NAME, IMPORTED_FILE_NAME, LOG_NAME, REPLICA_NAME, TableId, VOTER_LOG_NAME,
+            VOTER_TAIL_NAME,
+        },
         log::{merge_files, read_log},
         tree::{
             increment::{Increment, WrittenKeys},

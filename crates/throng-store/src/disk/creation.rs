@@ -68,7 +68,7 @@ pub(crate) fn sync_name(path: &Path) -> io::Result<()> {
 }
 
 /// Makes an empty file that only its owner can read.
-fn create_private(path: &Path) -> io::Result<()> {
+pub(crate) fn create_private(path: &Path) -> io::Result<()> {
     let mut options = File::options();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);

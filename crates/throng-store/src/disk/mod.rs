@@ -19,6 +19,6 @@ pub(crate) use self::{
 /// The encoded value of each changed key; `None` for a removed one.
 type Changes = foldhash::HashMap<Vec<u8>, Option<Vec<u8>>>;
 
-fn random() -> u64 {
+pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(())
 }

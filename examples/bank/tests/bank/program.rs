@@ -126,7 +126,21 @@ impl Bank {
         tokio::spawn(read_announcements(self.run(program, role), role, self.nodes.clone()));
     }
 
+    /// Runs a program as a node that must not start, and returns its error.
+    pub(crate) async fn refused_start(&self, program: &Path, node: usize) -> String {
+        let output = program::run(&mut self.command(program, Role::Node(node))).await;
+        assert!(!output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    }
+
     fn run(&self, program: &Path, role: Role) -> Lines {
+        let child = Program::start(self.command(program, role).process_group(0));
+        let output = child.lines();
+        assert!(self.programs.lock().unwrap().insert(role, child).is_none(), "the program runs already");
+        output
+    }
+
+    fn command(&self, program: &Path, role: Role) -> Command {
         let count = self.nodes.borrow().len();
         let mut command = Command::new(program);
         command.args(["--port", "0", "--rate", "0"]);
@@ -139,10 +153,7 @@ impl Bank {
         }
         command.env_remove("DATABASE_URL").envs(self.database_url.iter().map(|url| ("DATABASE_URL", url)));
         command.current_dir(&self.folder).env("XDG_RUNTIME_DIR", &self.folder);
-        let child = Program::start(command.process_group(0));
-        let output = child.lines();
-        assert!(self.programs.lock().unwrap().insert(role, child).is_none(), "the program runs already");
-        output
+        command
     }
 
     async fn wait_for_start(&self, nodes: Range<usize>) {

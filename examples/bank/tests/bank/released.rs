@@ -4,6 +4,7 @@
 
 use std::{
     cell::{Cell, RefCell},
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
     time::Duration,
@@ -52,6 +53,36 @@ async fn u72_a_folder_with_a_log_opens_whole_after_an_upgrade_and_a_rollback() {
 #[ignore = "needs the released programs"]
 async fn the_folders_of_voters_open_whole_after_an_upgrade_and_a_rollback() {
     replace_all_nodes_at_once(Bank::new(3, None)).await;
+}
+
+/// After a kill, the last payments are only in the tails of the voters' logs.
+#[tokio::test]
+#[ignore = "needs the released programs"]
+async fn u123_upgraded_voters_are_refused_after_a_kill_and_open_whole_after_a_stop() {
+    let bank = Bank::new(3, None);
+    let clients = Clients::default();
+    bank.start_nodes(&released(), 0..3).await;
+    clients.pay_during(&bank, clients.more_payments()).await;
+    kill_nodes(&bank).await;
+
+    let folder = bank.folder.join("bank.data/bank-1");
+    bank.start_nodes(&current(), 0..3).await;
+    bank.store_command("upgrade").await;
+    let has_tail = until("the voter has a tail", async || folder.join("log.tail").exists());
+    clients.pay_during(&bank, has_tail).await;
+    clients.pay_during(&bank, clients.more_payments()).await;
+    kill_nodes(&bank).await;
+
+    let before = files_in(&folder);
+    let refusal = bank.refused_start(&released(), 0).await;
+    assert!(refusal.contains("log.redb") && refusal.contains("version 3"), "{refusal}");
+    assert!(files_in(&folder) == before, "the refused start has changed a file");
+
+    bank.start_nodes(&current(), 0..3).await;
+    clients.pay_during(&bank, clients.more_payments()).await;
+    join_all((0..3).map(|node| bank.end_node(node, Signal::TERM))).await;
+    bank.start_nodes(&released(), 0..3).await;
+    clients.audit_and_repeat(&bank).await;
 }
 
 /// Files get their format when they are created. So only a new folder shows whether the current program keeps
@@ -165,6 +196,11 @@ async fn replace_all_nodes_at_once(bank: Bank) {
 async fn kill_nodes(bank: &Bank) {
     let nodes = bank.nodes.borrow().len();
     join_all((0..nodes).map(|node| bank.end_node(node, Signal::KILL))).await;
+}
+
+fn files_in(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    paths.filter(|path| path.is_file()).map(|path| (path.clone(), fs::read(path).unwrap())).collect()
 }
 
 async fn until_two_voters_follow(bank: &Bank) {

@@ -108,6 +108,8 @@ async fn u59_damage_that_nobody_reads_is_found_in_the_background() {
         let mut nodes = Nodes::three_with(0, options).await;
         let [leader, follower, _] = nodes.ranks().await;
         fill_states(&nodes.store(leader)).await;
+        // An idle voter moves the entries of its log's tail into the log's file.
+        sleep(seconds(5)).await;
         damage_states(&nodes.cluster.disk(follower), file);
         assert_repaired(&mut nodes, follower).await;
         assert_states(&nodes.store(follower)).await;

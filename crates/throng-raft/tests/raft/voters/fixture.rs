@@ -5,6 +5,8 @@
 //!
 //! `only-voter-0.1.4/` was copied while its voter ran. It has saved checksums, and its last commits were only
 //! in its log and its write buffer.
+//!
+//! `only-voter-0.1.5/` was copied in the same way. Its last commits were only in the tail of its log.
 
 use std::{env, path::Path};
 
@@ -19,6 +21,7 @@ use crate::voters::{
 
 const FIXTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/raft/voters/version-1");
 const ONLY_VOTER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/raft/voters/only-voter-0.1.4");
+const WITH_TAIL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/raft/voters/only-voter-0.1.5");
 
 fn feed() -> Space {
     Space::with_feed("stock")
@@ -67,7 +70,7 @@ async fn open_with_small_cache(voters: &Voters) -> Store {
     store
 }
 
-async fn write_only_voter() {
+async fn write_only_voter(fixture: &Path) {
     let voters = Voters::named(&["a"]).await;
     let store = open_with_small_cache(&voters).await;
     put(&store, "early").await;
@@ -76,19 +79,31 @@ async fn write_only_voter() {
     let store = open_with_small_cache(&voters).await;
     store.commit(Transaction::new().put(&feed(), "tea", "3").remove(&space(), "removed")).await.unwrap();
     put(&store, "late").await;
-    copy_folder(&voters.folder("a"), Path::new(ONLY_VOTER));
+    copy_folder(&voters.folder("a"), fixture);
 }
 
-#[tokio::test]
-async fn u71_u73_the_only_voter_of_0_1_4_opens_with_all_its_commits() {
-    if env::var_os("UPDATE").is_some() && !Path::new(ONLY_VOTER).exists() {
-        write_only_voter().await;
+/// Returns whether the voter has a tail after its next commits.
+async fn check_only_voter(fixture: &Path) -> bool {
+    if env::var_os("UPDATE").is_some() && !fixture.exists() {
+        write_only_voter(fixture).await;
     }
     let voters = Voters::named(&["a"]).await;
-    copy_folder(Path::new(ONLY_VOTER), &voters.folder("a"));
+    copy_folder(fixture, &voters.folder("a"));
     let store = open_with_small_cache(&voters).await;
     assert!(has(&store, "early").await && has(&store, "late").await && !has(&store, "removed").await);
     let changes = store.changes(&feed(), Revision(0), 9).await.unwrap();
     assert_eq!(Vec::from_iter(changes.into_iter().map(|change| change.value)), [Some(b"3".into())]);
     assert!(voters.folder("a").join("replica-checksums.redb").exists());
+    put(&store, "next").await;
+    voters.folder("a").join("log.tail").exists()
+}
+
+#[tokio::test]
+async fn u71_u73_the_only_voter_of_0_1_4_opens_with_all_its_commits_and_keeps_its_format() {
+    assert!(!check_only_voter(Path::new(ONLY_VOTER)).await);
+}
+
+#[tokio::test]
+async fn u123_the_only_voter_of_0_1_5_opens_with_the_commits_in_its_tail() {
+    assert!(check_only_voter(Path::new(WITH_TAIL)).await);
 }

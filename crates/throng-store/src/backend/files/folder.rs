@@ -29,7 +29,7 @@ use crate::{
         },
         error::OpenStoreError,
     },
-    disk::creation::{create, create_folder, remove_leftovers, sync_name},
+    disk::creation::{create, create_folder, create_private, remove_leftovers, sync_name},
 };
 
 /// `throng store restore` fills this subfolder before it moves the file up.
@@ -206,6 +206,17 @@ impl Folder {
             }
         };
         created.map_err(|error| OpenStoreError::of_redb(&path, error))
+    }
+
+    /// Creates an empty file that only its owner can read.
+    pub(super) fn create_empty(&self, name: &str) -> Result<(), OpenStoreError> {
+        self.write_held_changes()?;
+        let path = self.path_of(name);
+        let created = match &self.simulated_disk {
+            Some(disk) => disk.create(&path),
+            None => create_private(&path),
+        };
+        created.map_err(|error| OpenStoreError::io(&path, error))
     }
 
     /// Locks a file, and removes the copy that an interrupted compaction has left.

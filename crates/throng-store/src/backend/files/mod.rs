@@ -9,3 +9,4 @@ mod remnants;
 pub(crate) mod restored;
 pub(crate) mod rewrite;
 pub(crate) mod store_file;
+pub(crate) mod tail_file;

@@ -13,12 +13,16 @@ use super::{
 };
 use crate::backend::{
     error::OpenStoreError,
-    format::{CHECKSUM_FILES, FILE_NAME, IMPORTED_FILE_NAME, LAST_STORE_NAME, LOG_NAME, REPLICA_NAME},
+    format::{
+        CHECKSUM_FILES, FILE_NAME, IMPORTED_FILE_NAME, LAST_STORE_NAME, LOG_NAME, REPLICA_NAME,
+        VOTER_TAIL_NAME,
+    },
 };
 
 /// The files that only a store leaves, besides its checksums.
-const REMNANTS: [&str; 9] = [
+const REMNANTS: [&str; 10] = [
     LOG_NAME,
+    VOTER_TAIL_NAME,
     REPLICA_NAME,
     IMPORTED_FILE_NAME,
     RESTORED_MARKER,

@@ -226,6 +226,11 @@ impl StoreFile {
         &self.path
     }
 
+    /// For a file that is no database.
+    pub(super) fn storage(&self) -> &dyn StorageBackend {
+        &*self.storage
+    }
+
     pub fn size(&self) -> io::Result<u64> {
         self.storage.len().map_err(io::Error::other)
     }

@@ -3,6 +3,7 @@
 mod refusals;
 mod script;
 mod subject;
+mod tail;
 
 use std::error::Error;
 

@@ -12,7 +12,7 @@ use crate::simulated::{assert_names, count, fill, put, seconds};
 /// In redb's header, the byte that names the last commit, and the numbers of both commits.
 const HEADER_BITS: [(u64, u8); 5] = [(9, 0), (9, 1), (9, 2), (168, 0), (296, 0)];
 
-fn files_of(disk: &SimulatedDisk) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(super) fn files_of(disk: &SimulatedDisk) -> BTreeMap<PathBuf, Vec<u8>> {
     disk.files().into_keys().map(|path| (path.clone(), disk.read(path).unwrap())).collect()
 }
 
