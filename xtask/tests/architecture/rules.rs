@@ -41,7 +41,7 @@ const FLOW: [(char, u32); 5] = [('M', 28), ('W', 19), ('V', 12), ('I', 8), ('B',
 const DATA: u32 = 18;
 
 /// How many rules durable processes and shards have, besides O26 to O33.
-const DURABLE: [(char, u32); 2] = [('U', 122), ('Z', 18)];
+const DURABLE: [(char, u32); 2] = [('U', 123), ('Z', 18)];
 
 /// How many rules jobs, schedules and workflows have.
 const JOBS: u32 = 37;

@@ -15,14 +15,16 @@ use crate::{
 
 const NORMAL_PACE: f64 = 0.5;
 const SPIKE_PACE: f64 = 3.0;
+/// The spike lasts as long as this many runs of a search, so that pushes wait long enough to be refused.
+const SPIKE_RUNS: u64 = 3;
 const SECONDS_BEFORE: u64 = 2;
 const NORMAL_P99: Duration = Duration::from_millis(150);
 const RECOVERY_SECONDS_MAX: f64 = 5.0;
 
 pub(crate) fn run(bench: &mut Bench, table: &mut Table) -> Result<()> {
     let users = capacity::of(bench, Side::Throng)?;
-    let seconds = bench.options.seconds;
-    let seconds_after = 10 + 2 * seconds;
+    let seconds = SPIKE_RUNS * bench.options.seconds;
+    let seconds_after = 5 + seconds;
     eprintln!("a spike of {seconds} s, at {SPIKE_PACE} times the pace of {users} users");
     let periods = [(SECONDS_BEFORE, NORMAL_PACE), (seconds, SPIKE_PACE), (seconds_after, NORMAL_PACE)];
     let trial = Server::start(bench, Side::Throng)?.load(users, &periods, |_, _| {})?;

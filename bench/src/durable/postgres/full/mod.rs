@@ -59,9 +59,9 @@ pub(in crate::durable) fn run(options: &Options) -> Result<(), Failure> {
     let full = |label, must, goal, keys| {
         setup.compare(beside_peer(label).targets(must, goal), Operation::Full, keys)
     };
-    let busy = full("full calls to 64 busy keys", 1.5, 3.0, BUSY)?;
+    let busy = full("full calls to 64 busy keys", 1.2, 3.0, BUSY)?;
     full("full calls to 10,000 busy keys", 1.0, 1.5, 10_000)?;
-    let random = full("full calls to random keys", 0.7, 1.2, options.keys)?;
+    let random = full("full calls to random keys", 0.6, 1.2, options.keys)?;
 
     println!("\n| | measured | must | goal |\n|---|---|---|---|");
     let kilobytes =

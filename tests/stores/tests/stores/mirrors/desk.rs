@@ -103,7 +103,12 @@ pub(super) struct Observed {
 }
 
 pub(super) fn definition(schema: &str, tickets: &Durable<Ticket>) -> MirrorBuilder {
-    Mirror::builder("desk", schema)
+    named_definition("desk", schema, tickets)
+}
+
+/// The status tables belong to the whole program, so a test that reads them needs a name of its own.
+pub(super) fn named_definition(name: &str, schema: &str, tickets: &Durable<Ticket>) -> MirrorBuilder {
+    Mirror::builder(name, schema)
         .states(tickets, |id, ticket, rows| {
             assert!(ticket.title != "panics", "a bad title");
             rows.insert("tickets", (id, &ticket.org, &ticket.title));

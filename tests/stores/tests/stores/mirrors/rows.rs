@@ -103,7 +103,8 @@ async fn u83_a_changed_row_is_updated_in_place_unless_its_tenant_changes() {
 
 #[tokio::test(start_paused = true)]
 async fn u91_a_bad_value_is_counted_and_retried_and_leaves_the_others_alone() {
-    let desk = Desk::in_memory().await;
+    let mut desk = Desk::in_memory().await;
+    desk.replace_mirror(named_definition("bad_values", SCHEMA, &desk.tickets)).await;
     let count = desk.mirror.query::<u32>("SELECT count(*) FROM tickets", ());
     for (id, title, expected) in [
         (1, "a", (1, 0)),
