@@ -27,9 +27,9 @@ use crate::{
 const RECORDED: [(&str, u64); 5] = [
     ("a call", 18_475),
     ("a durable call in memory", 212_787),
-    ("a durable call on one voter", 1_405_990),
+    ("a durable call on one voter", 962_812),
     ("a request", 85_620),
-    ("a saved message", 2_025_582),
+    ("a saved message", 1_567_513),
 ];
 const WARM_UP_CALLS: u64 = 20;
 const CALLS: u64 = 200;
