@@ -21,6 +21,9 @@ use super::{
 use crate::{OpenRaftError, RaftOptions, format::Founding, types::VoterId};
 
 const LOG_CACHE_BYTES: usize = 4 << 20;
+/// The last sync of a checkpoint writes tens of megabytes, which takes a slow disk seconds. That is no stall:
+/// a disk that stops also stops the syncs of the log.
+const CHECKPOINT_SYNC_TIME: Duration = Duration::from_secs(8);
 /// Its existence says that the voters in the settings are outdated, so this node must create no store.
 const VOTERS_CHANGED_NAME: &str = "voters-changed";
 
@@ -312,9 +315,12 @@ impl Files {
         self.databases().map(|database| database.bytes()).sum()
     }
 
-    /// For how long the oldest running operation has run.
+    /// For how long the oldest running operation has been overdue. That of the log is due at once.
     pub(crate) fn busy_for(&self) -> Duration {
-        self.databases().map(|database| database.busy_for()).max().unwrap_or_default()
+        let of_data =
+            self.seed.database().into_iter().chain(self.replica().map(|replica| replica.database().clone()));
+        let of_data = of_data.map(|database| database.busy_for()).max().unwrap_or_default();
+        self.log.database().busy_for().max(of_data.saturating_sub(CHECKPOINT_SYNC_TIME))
     }
 
     fn replica(&self) -> Option<Replica> {

@@ -1,6 +1,6 @@
 //! The log and the replica, on a simulated disk.
 
-use std::{path::Path, sync::Arc};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use futures_util::{TryStreamExt, stream};
 use openraft::{
@@ -11,6 +11,7 @@ use openraft::{
 use throng_durable::{Change, Revision, SimulatedDisk, Snapshot, SnapshotPage, Space, StoreId, Transaction};
 use throng_runtime::Node;
 use throng_store::__private::Folder;
+use tokio::time::sleep;
 
 use super::{Files, Log, StateMachine, backlog, check_action, log::size};
 use crate::{
@@ -91,4 +92,29 @@ async fn u32_a_backlog_is_applied_whole_although_openraft_holds_only_its_start()
     }
     assert!(values.into_iter().eq((1..=40).map(|key| vec![key; 300_000])));
     scope.end();
+}
+
+#[tokio::test(start_paused = true)]
+async fn u33_a_long_sync_of_the_data_counts_as_a_stall_later_than_one_of_the_log() {
+    let (node, disk) = (Node::new("voter"), SimulatedDisk::new(0));
+    let options = RaftOptions::default();
+    disk.attach(&node);
+    let folder = Folder::of_node(&node, Path::new("data")).unwrap();
+    let files = Files::open_or_create(&folder, "voter", 1, &options).unwrap();
+    let log = files.log.clone();
+    tokio::spawn(async move { log.write_changes().await });
+    let founding = Founding { store: StoreId(1), members: Default::default(), seed: None };
+    files.log.change_identity(|identity| identity.founding = Some(founding)).await.unwrap();
+    let replica = files.open_replica(&options).unwrap().unwrap();
+
+    disk.set_sync_time(Duration::from_secs(60));
+    let busy_after = async |seconds| {
+        sleep(Duration::from_secs(seconds)).await;
+        files.busy_for().as_secs()
+    };
+    tokio::spawn(async move { replica.checkpoint().await });
+    assert_eq!([busy_after(7).await, busy_after(4).await, busy_after(60).await], [0, 3, 0]);
+    let log = files.log.clone();
+    tokio::spawn(async move { log.flush().await });
+    assert_eq!(busy_after(3).await, 3);
 }

@@ -112,7 +112,8 @@ impl Voter {
                 reported_vote = vote;
             }
             if self.is_disk_stalled() && self.compaction.try_lock().is_ok() {
-                let detail = format!("a disk operation has been running for {:.0?}", self.files.busy_for());
+                let detail =
+                    format!("a disk operation has been running for at least {:.0?}", self.files.busy_for());
                 warn_limited(
                     &self.member.location,
                     "the disk of this voter of the replicated store is not responding",
