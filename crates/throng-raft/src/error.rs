@@ -169,10 +169,11 @@ mod tests {
 
 fn advice_for_damage(file: &Path) -> String {
     let is_of_log = file.ends_with(VOTER_LOG_NAME) || file.ends_with(VOTER_TAIL_NAME);
-    match file.parent().filter(|_| is_of_log).map(shell_word) {
-        Some(folder) => {
+    match file.parent() {
+        Some(folder) if is_of_log => {
+            let folder = shell_word(folder);
             format!("save its other data with `throng store recover rescued.backup --folder {folder}`")
         }
-        None => "move the folder away, and restore a backup".to_owned(),
+        _ => "move the folder away, and restore a backup".to_owned(),
     }
 }
