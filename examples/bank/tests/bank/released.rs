@@ -76,10 +76,15 @@ async fn u123_upgraded_voters_are_refused_after_a_kill_and_open_whole_after_a_st
     let before = files_in(&folder);
     let refusal = bank.refused_start(&released(), 0).await;
     assert!(refusal.contains("log.redb") && refusal.contains("version 3"), "{refusal}");
-    assert!(files_in(&folder) == before, "the refused start has changed a file");
+    let mut after = files_in(&folder);
+    assert_eq!(Vec::from_iter(after.keys()), Vec::from_iter(before.keys()));
+    after.retain(|path, bytes| before[path] != *bytes);
+    // The version is in that file, and redb recovers a file from a crash when it opens it.
+    assert_eq!(Vec::from_iter(after.into_keys()), [folder.join("log.redb")]);
 
     bank.start_nodes(&current(), 0..3).await;
     clients.pay_during(&bank, clients.more_payments()).await;
+    assert!(!folder.join("set-aside").exists(), "the refused voter has had to copy the data again");
     join_all((0..3).map(|node| bank.end_node(node, Signal::TERM))).await;
     bank.start_nodes(&released(), 0..3).await;
     clients.audit_and_repeat(&bank).await;
