@@ -11,7 +11,7 @@ use throng_runtime::Node;
 use super::{
     super::pgbench,
     Server,
-    tickets::{AGENTS, FIRST_KEY, Fields, INDEXES, ORGS, TABLES, agent_name},
+    tickets::{AGENTS, FIRST_KEY, Fields, INDEXES, ORGS, TABLES, agent_name, word_of_rank},
 };
 use crate::durable::{
     Failure,
@@ -27,9 +27,9 @@ const SEARCH: &str = "SELECT t.id, t.title FROM words(search_words('WORD', :org)
     ORDER BY rank LIMIT 50";
 const PEER_SEARCH: &str = "SELECT t.id, t.title FROM words w JOIN tickets t ON t.id = w.ticket \
     WHERE w.org = :org AND vector @@ 'WORD' ORDER BY ts_rank(vector, 'WORD') DESC LIMIT 50";
-/// They are in 16 % and in 0.04 % of the comments.
-const COMMON: &str = "w00010";
-const RARE: &str = "w05000";
+/// The words of these ranks are in 16 % and in 0.04 % of the comments.
+const COMMON: u32 = 10;
+const RARE: u32 = 5_000;
 
 #[derive(Clone)]
 pub(super) struct Reader(pub(super) Mirror, pub(super) String);
@@ -42,11 +42,11 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     fill_peer(server, options.keys)?;
     for (label, word, goal, queries) in [
-        ("a fresh page of 50, with a join and two filters", "", 1.5, [PAGE, PAGE]),
-        ("a ranked search for a common word", COMMON, 2.0, [SEARCH, PEER_SEARCH]),
-        ("a ranked search for a rare word", RARE, 2.0, [SEARCH, PEER_SEARCH]),
+        ("a fresh page of 50, with a join and two filters", String::new(), 1.5, [PAGE, PAGE]),
+        ("a ranked search for a common word", word_of_rank(COMMON), 2.0, [SEARCH, PEER_SEARCH]),
+        ("a ranked search for a rare word", word_of_rank(RARE), 2.0, [SEARCH, PEER_SEARCH]),
     ] {
-        let [sql, peer_sql] = queries.map(|sql| sql.replace("WORD", word));
+        let [sql, peer_sql] = queries.map(|sql| sql.replace("WORD", &word));
         let readers = vec![Reader(mirror.clone(), sql); CLIENTS];
         for org in 0..10 {
             if readers[0].count(org).await?

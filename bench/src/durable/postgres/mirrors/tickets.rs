@@ -67,7 +67,7 @@ impl Fields {
         let rank = |word| 50_000_f64.powf(mix(seed.wrapping_mul(32) + word) as f64 / u64::MAX as f64) as u32;
         Fields {
             seed: format!("{:020}", mix(seed)),
-            text: (0..words).map(|word| format!("w{:05} ", rank(word))).collect(),
+            text: (0..words).map(|word| word_of_rank(rank(word)) + " ").collect(),
         }
     }
 
@@ -76,6 +76,11 @@ impl Fields {
         let status = ["open", "waiting", "closed", "closed"][(seed / AGENTS % 4) as usize];
         (id, seed % ORGS, seed % AGENTS, status, seed / AGENTS / 4 % 3, &self.text)
     }
+}
+
+/// It has only letters, because a search takes letters and digits in a row for several words.
+pub(super) fn word_of_rank(rank: u32) -> String {
+    format!("{rank:06}").bytes().map(|digit| char::from(digit - b'0' + b'a')).collect()
 }
 
 pub(super) fn agent_name(agent: u64) -> String {
