@@ -18,7 +18,7 @@ use throng::{
 };
 use tokio::{
     sync::watch,
-    time::{Instant, timeout},
+    time::{Instant, sleep, timeout},
 };
 
 use crate::{
@@ -27,6 +27,7 @@ use crate::{
 };
 
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(120);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 const KEYS_PER_COMMIT: usize = 2_000;
 
 #[derive(Debug)]
@@ -96,8 +97,14 @@ impl Application {
         Ok(())
     }
 
+    /// Repeats a call that is refused, because the callers overload a slow link on purpose.
     pub(crate) async fn call(&self, key: u64, receiver: Option<u64>) -> Result<(), Failure> {
-        self.counters.via(key).add(receiver).await?;
+        while let Err(error) = self.counters.via(key).add(receiver).await {
+            if !matches!(error, CallError::Overloaded { .. }) {
+                return Err(error.into());
+            }
+            sleep(RETRY_DELAY).await;
+        }
         self.acknowledged.fetch_add(1 + usize::from(receiver.is_some()), Ordering::Relaxed);
         Ok(())
     }
