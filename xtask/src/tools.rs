@@ -64,6 +64,10 @@ pub(crate) enum Tool {
     Valgrind,
     /// Checks systemd units.
     SystemdAnalyze,
+    /// Boots a container.
+    SystemdNspawn,
+    /// Installs Debian into a folder.
+    Debootstrap,
     /// Checks the syntax of a Dockerfile.
     DockerfileUtils,
     /// Checks manifests against the schemas of Kubernetes.
@@ -111,6 +115,8 @@ impl Tool {
             Tool::Tmux => &["tmux"],
             Tool::Valgrind => &["valgrind"],
             Tool::SystemdAnalyze => &["systemd-analyze"],
+            Tool::SystemdNspawn => &["systemd-nspawn"],
+            Tool::Debootstrap => &["debootstrap"],
             Tool::DockerfileUtils => &["dockerfile-utils"],
             Tool::KubernetesValidate => &["kubernetes-validate"],
             Tool::Schemathesis => &["schemathesis"],
@@ -145,6 +151,8 @@ impl Tool {
             Tool::Tmux => "tmux",
             Tool::Valgrind => "valgrind",
             Tool::SystemdAnalyze => "systemd",
+            Tool::SystemdNspawn => "systemd-container",
+            Tool::Debootstrap => "debootstrap",
             // What installs them.
             Tool::DockerfileUtils if Tool::Npm.find().is_some() => return None,
             Tool::DockerfileUtils => "npm",
@@ -183,6 +191,8 @@ impl Tool {
             Tool::Tmux => "install tmux (https://github.com/tmux/tmux)",
             Tool::Valgrind => "install Valgrind (https://valgrind.org)",
             Tool::SystemdAnalyze => "install systemd 252 or later",
+            Tool::SystemdNspawn => "install systemd-nspawn (systemd-container on Debian)",
+            Tool::Debootstrap => "install debootstrap, on Debian",
             Tool::DockerfileUtils => "run `npm install --global dockerfile-utils`",
             Tool::KubernetesValidate => "run `pipx install kubernetes-validate`",
             Tool::Schemathesis => "run `pipx install schemathesis`",

@@ -15,6 +15,7 @@ const HANG_LIMIT: Duration = Duration::from_mins(60);
 /// Each step builds what it needs, so that it can run alone.
 pub(crate) fn release_check_plan() -> Plan {
     let mut steps = long_runs::steps();
+    steps.extend(long_runs::guide_steps());
     steps.extend(example_pages::steps());
     steps.extend(released_steps());
     steps.extend(package_steps());

@@ -5,8 +5,10 @@
 //! `cargo xtask release-check` or `cargo xtask soak`.
 
 mod app;
+mod blocks;
 mod blog;
 mod builds;
+mod chat_tutorial;
 mod client;
 mod cluster;
 mod command;
@@ -16,7 +18,9 @@ mod guide;
 mod installed;
 mod libraries;
 mod load;
+mod machine;
 mod mail;
+mod one_machine;
 mod page;
 mod production;
 mod program;
