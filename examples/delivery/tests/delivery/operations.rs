@@ -15,7 +15,7 @@ async fn the_books_agree_with_every_order_after_kills_deploys_a_second_shard_and
     let announce = |what| println!("{:5.1} s: {what}", began.elapsed().as_secs_f64());
     let nodes = Nodes::new();
     nodes.start_all(PREVIOUS).await;
-    let traffic = Traffic::sign_up(&nodes).await;
+    let mut traffic = Traffic::sign_up(&nodes).await;
 
     let operations = async {
         let oldest = place_with_version(&nodes, &traffic, 1).await;
@@ -51,6 +51,8 @@ async fn the_books_agree_with_every_order_after_kills_deploys_a_second_shard_and
 
     announce("a backup is restored onto empty disks");
     back_up_and_restore(&nodes).await;
+    // A restore ends all sessions (AC20).
+    traffic.log_in_again().await;
     // A late repeat of the first request is still recognised.
     traffic.send_order(0).await;
     traffic.during(traffic.wait_for_orders(4)).await;

@@ -37,6 +37,11 @@ impl<'a> Traffic<'a> {
         }
     }
 
+    pub(crate) async fn log_in_again(&mut self) {
+        self.customer = log_in(self.nodes, CUSTOMER).await;
+        self.staff = log_in(self.nodes, STAFF).await;
+    }
+
     /// Keeps four orders in progress during the work, and finishes them.
     pub(crate) async fn during(&self, work: impl Future<Output = ()>) {
         let is_done = Cell::new(false);
@@ -156,7 +161,16 @@ async fn sign_up(nodes: &Nodes, email: &str) -> String {
     };
     eventually("the link is mailed", || token().is_some()).await;
     let form = format!("token={}&password={PASSWORD}", token().unwrap());
-    let answer = nodes.request("POST /password", FORM, &form).await;
+    begin_session(nodes, "POST /password", &form).await
+}
+
+async fn log_in(nodes: &Nodes, email: &str) -> String {
+    begin_session(nodes, "POST /log-in", &format!("email={email}&password={PASSWORD}")).await
+}
+
+/// Returns the header line with the cookie.
+async fn begin_session(nodes: &Nodes, request: &str, form: &str) -> String {
+    let answer = nodes.request(request, FORM, form).await;
     let (_, cookie) = answer.head.split_once("set-cookie: session=").expect(&answer.head);
     format!("cookie: session={}\r\n", cookie.split(';').next().unwrap())
 }
