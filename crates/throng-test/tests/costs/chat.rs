@@ -1,4 +1,5 @@
 //! The smallest chat that saves its messages, with a route that returns a constant.
+#![cfg(target_os = "linux")]
 
 use serde::Deserialize;
 use throng::{durable::Store, prelude::*, queries::Collection, web::axum};

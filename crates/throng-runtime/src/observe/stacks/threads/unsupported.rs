@@ -28,3 +28,10 @@ impl ThreadSampler {
         match *self {}
     }
 }
+
+/// Callers drop a sampler to stop it, on every system.
+impl Drop for ThreadSampler {
+    fn drop(&mut self) {
+        match *self {}
+    }
+}
