@@ -12,6 +12,7 @@
 mod check;
 mod erlang_releases;
 mod example_pages;
+mod guide_pages;
 mod invocation;
 mod long_runs;
 mod release_check;

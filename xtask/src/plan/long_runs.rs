@@ -1,7 +1,7 @@
 //! The tests with real programs that CI leaves out: long chaos, its controls, and repeats on PostgreSQL.
 
 use super::{
-    Invocation, Program, Step, Work, in_network_namespaces,
+    Step, Work, in_network_namespaces,
     invocation::{build_programs, cargo, ignored_tests},
     sharded_rules,
 };
@@ -192,27 +192,5 @@ pub(super) fn steps() -> Vec<Step> {
             ]),
         },
         sharded_rules::quick_step(),
-    ]
-}
-
-/// Each follows one page of the guide, with builds of its own.
-pub(super) fn guide_steps() -> Vec<Step> {
-    vec![
-        Step {
-            name: "chat-tutorial",
-            about: "the tutorial of a chat runs as typed, from an empty folder to three nodes in Chromium",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Tests(vec![ignored_tests("cli", "new_project::chat_tutorial::")]),
-        },
-        Step {
-            name: "one-machine",
-            about: "\"Production on one machine\" runs as typed in containers with systemd and Caddy: a deploy, the next, its rollback, and three machines",
-            needs: &[Tool::Node, Tool::Npm, Tool::Iproute, Tool::SystemdNspawn, Tool::Debootstrap],
-            work: Work::If {
-                probe: Invocation::new(Program::Unshare, "--mount --pid --net --fork true"),
-                reason: "only root can boot containers",
-                then: Box::new(Work::Tests(vec![ignored_tests("cli", "new_project::one_machine::")])),
-            },
-        },
     ]
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{
-    Invocation, Plan, Program, Step, Work, example_pages,
+    Invocation, Plan, Program, Step, Work, example_pages, guide_pages,
     invocation::{cargo, test_program, workspace},
     long_runs,
 };
@@ -15,7 +15,7 @@ const HANG_LIMIT: Duration = Duration::from_mins(60);
 /// Each step builds what it needs, so that it can run alone.
 pub(crate) fn release_check_plan() -> Plan {
     let mut steps = long_runs::steps();
-    steps.extend(long_runs::guide_steps());
+    steps.extend(guide_pages::steps());
     steps.extend(example_pages::steps());
     steps.extend(released_steps());
     steps.extend(package_steps());
