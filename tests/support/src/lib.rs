@@ -48,7 +48,7 @@ pub use self::{
     rng::{Rng, first_seed, seed, variable},
     s3::S3Server,
     s3_provider::{Quirk, S3Provider},
-    system::{SAME_COMPILER, free_port, signal},
+    system::{SAME_COMPILER, consecutive_free_ports, free_port, signal},
     wait::{HANG, eventually, eventually_blocking, soon, until},
 };
 #[cfg(all(feature = "postgres", unix))]

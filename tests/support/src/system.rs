@@ -30,6 +30,17 @@ pub fn free_port() -> u16 {
     }
 }
 
+/// Free ports with consecutive numbers, for the nodes of a program that is told only the first.
+pub fn consecutive_free_ports<const N: usize>() -> [u16; N] {
+    assert!(N <= BLOCK_SIZE.into());
+    loop {
+        let ports = [(); N].map(|()| free_port());
+        if ports.is_sorted_by(|one, next| one + 1 == *next) {
+            return ports;
+        }
+    }
+}
+
 /// Reserves TCP ports until the program ends, by binding the UDP port with the first of their numbers.
 fn reserve_block() -> Range<u16> {
     static RESERVATIONS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());

@@ -10,7 +10,7 @@ use std::{
 use serde_json::{Value, json};
 use tempfile::tempdir;
 use throng_test_support::program::{self, Program};
-use throng_test_support::{free_port, http::Request, signal, until, websocket::Raw};
+use throng_test_support::{consecutive_free_ports, free_port, http::Request, signal, until, websocket::Raw};
 
 /// The program, with its data and its sockets in this folder.
 fn rooms(folder: &Path, port: u16, arguments: &[&str]) -> Command {
@@ -21,12 +21,7 @@ fn rooms(folder: &Path, port: u16, arguments: &[&str]) -> Command {
 }
 
 fn three_addresses() -> [SocketAddr; 3] {
-    loop {
-        let ports = [(); 3].map(|()| free_port());
-        if ports.is_sorted_by(|one, next| one + 1 == *next) {
-            return ports.map(|port| ([127, 0, 0, 1], port).into());
-        }
-    }
+    consecutive_free_ports().map(|port| ([127, 0, 0, 1], port).into())
 }
 
 async fn history(address: SocketAddr) -> Value {

@@ -8,7 +8,7 @@ use std::{
     process::Command,
 };
 
-use throng_test_support::{eventually_blocking, free_port, program::Program, websocket::Raw};
+use throng_test_support::{consecutive_free_ports, eventually_blocking, program::Program, websocket::Raw};
 
 use crate::new_project::{
     blocks::Blocks,
@@ -33,7 +33,7 @@ fn release_check_the_tutorial_of_a_chat_runs_as_typed() {
     let mut reader = Reader {
         folder: Folder::for_builds("rooms"),
         blocks: Blocks::read("tutorial-chat.md"),
-        port: three_free_ports(),
+        port: consecutive_free_ports::<3>()[0],
     };
     reader.create_project();
     reader.run_plain_processes();
@@ -167,15 +167,6 @@ impl Reader {
         shell.env("CARGO_TARGET_DIR", target().join("plain")).env("XDG_RUNTIME_DIR", self.path(""));
         shell.env("PORT", self.port.to_string());
         shell
-    }
-}
-
-fn three_free_ports() -> u16 {
-    loop {
-        let ports = [(); 3].map(|()| free_port());
-        if ports.is_sorted_by(|one, next| one + 1 == *next) {
-            return ports[0];
-        }
     }
 }
 
