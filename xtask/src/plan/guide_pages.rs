@@ -13,7 +13,7 @@ pub(super) fn steps() -> Vec<Step> {
         },
         Step {
             name: "one-machine",
-            about: "\"Production on one machine\" runs as typed in containers with systemd and Caddy: a deploy, the next, its rollback, and three machines",
+            about: "\"Production on one machine\" runs as typed in containers with systemd and Caddy: a deploy, the next, its rollback, and three machines behind HAProxy",
             needs: &[Tool::Node, Tool::Npm, Tool::Iproute, Tool::SystemdNspawn, Tool::Debootstrap],
             work: Work::If {
                 probe: Invocation::new(Program::Unshare, "--mount --pid --net --fork true"),

@@ -11,8 +11,8 @@ use throng_test_support::{eventually_blocking, program::Program};
 
 use crate::new_project::project::succeeds;
 
-/// Caddy is among them, because a machine cannot download it.
-const PACKAGES: &str = "systemd,systemd-sysv,dbus,curl,ca-certificates,caddy";
+/// The proxies are among them, because a machine cannot download anything.
+const PACKAGES: &str = "systemd,systemd-sysv,dbus,curl,ca-certificates,caddy,haproxy";
 const HOME: &str = "/root";
 const HOSTS: &str = "127.0.0.1 localhost\n10.0.0.1 host-1\n10.0.0.2 host-2\n10.0.0.3 host-3\n";
 
@@ -54,6 +54,11 @@ impl Machine {
         machine
     }
 
+    /// Its address after [`connect`](Self::connect).
+    pub(crate) fn address(&self) -> String {
+        format!("10.0.0.{}", self.number)
+    }
+
     /// A shell of root in its home folder. It stops at the first error.
     pub(crate) fn shell(&self, script: &str) -> Command {
         let mut shell = Command::new("nsenter");
@@ -89,7 +94,7 @@ impl Machine {
             self.ip(&format!("link set {port} master eth0 up"));
         }
         for machine in others.iter().chain([self]) {
-            machine.ip(&format!("address add 10.0.0.{}/24 dev eth0", machine.number));
+            machine.ip(&format!("address add {}/24 dev eth0", machine.address()));
             machine.ip("link set eth0 up");
         }
     }
@@ -116,13 +121,15 @@ impl Drop for Machine {
 /// The files of a machine. It has the release of this system, whose C library the programs need.
 fn image() -> PathBuf {
     let image = Path::new(env!("CARGO_TARGET_TMPDIR")).join("debian");
-    let hosts = image.join("etc/hosts");
-    if !hosts.exists() {
+    let installed = image.join("packages.txt");
+    if !fs::read_to_string(&installed).is_ok_and(|packages| packages == PACKAGES) {
+        let _ = fs::remove_dir_all(&image);
         let system = fs::read_to_string("/etc/os-release").unwrap();
         let release = system.lines().find_map(|line| line.strip_prefix("VERSION_CODENAME=")).unwrap();
         let mut debootstrap = Command::new("/usr/sbin/debootstrap");
         succeeds(debootstrap.args(["--variant=minbase", "--include", PACKAGES, release]).arg(&image));
-        fs::write(hosts, HOSTS).unwrap();
+        fs::write(image.join("etc/hosts"), HOSTS).unwrap();
+        fs::write(installed, PACKAGES).unwrap();
     }
     image
 }
