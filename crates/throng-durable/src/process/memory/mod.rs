@@ -17,7 +17,10 @@ use throng_runtime::{
     __private::{MemoryGauge, node_local},
     Backoff, Node,
 };
-use tokio::time::{Instant, sleep};
+use tokio::{
+    task::yield_now,
+    time::{Instant, sleep},
+};
 
 use super::{gate::OutputGate, namespace::Namespace};
 
@@ -34,6 +37,8 @@ const RECORDS_MACHINE_SHARE: usize = 16;
 /// The pause between two rounds of evictions. It is longer if a round takes long.
 const ROUND_PAUSE: Duration = Duration::from_millis(20);
 const ROUND_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// A round can have thousands of evictions. After this many, other processes get the thread.
+const EVICTIONS_PER_TURN: usize = 128;
 
 /// The processes that share a limit.
 #[derive(Default)]
@@ -132,11 +137,11 @@ impl Evictor {
         let mut futile_rounds = 0;
         while let Some((excess, processes)) = self.excess() {
             let began = Instant::now();
-            let has_evicted = evict(excess, &processes);
-            drop(processes);
-            futile_rounds = if has_evicted { 0 } else { futile_rounds + 1 };
+            let idle = longest_idle_first(processes);
+            futile_rounds = if idle.is_empty() { futile_rounds + 1 } else { 0 };
+            let busy = began.elapsed() + evict(excess, idle).await;
             let pause = Backoff::new(ROUND_PAUSE, ROUND_PAUSE_MAX).delay(futile_rounds + 1);
-            sleep(pause.max(10 * began.elapsed())).await;
+            sleep(pause.max(10 * busy)).await;
         }
     }
 
@@ -153,16 +158,26 @@ impl Drop for Evictor {
     }
 }
 
-/// Asks the longest idle processes to stop. Returns whether it has found any.
-fn evict(mut excess: usize, processes: &[Weak<OutputGate>]) -> bool {
-    let gates = processes.iter().filter_map(Weak::upgrade);
-    let mut idle = Vec::from_iter(gates.filter_map(|gate| Some((gate.evictable_since()?, gate))));
+fn longest_idle_first(processes: Vec<Weak<OutputGate>>) -> Vec<Weak<OutputGate>> {
+    let with_time = |gate: Weak<OutputGate>| Some((gate.upgrade()?.evictable_since()?, gate));
+    let mut idle = Vec::from_iter(processes.into_iter().filter_map(with_time));
     idle.sort_by_key(|(since, _)| *since);
-    for (_, gate) in &idle {
-        if excess == 0 {
-            break;
+    idle.into_iter().map(|(_, gate)| gate).collect()
+}
+
+/// Asks processes to stop, until they make up the excess. Returns for how long it has used its thread.
+async fn evict(mut excess: usize, processes: Vec<Weak<OutputGate>>) -> Duration {
+    let mut busy = Duration::ZERO;
+    for batch in processes.chunks(EVICTIONS_PER_TURN) {
+        let began = Instant::now();
+        for gate in batch.iter().filter_map(Weak::upgrade) {
+            excess = excess.saturating_sub(gate.evict());
+            if excess == 0 {
+                return busy + began.elapsed();
+            }
         }
-        excess = excess.saturating_sub(gate.evict());
+        busy += began.elapsed();
+        yield_now().await;
     }
-    !idle.is_empty()
+    busy
 }
