@@ -172,7 +172,9 @@ impl ColumnKind {
 
     fn misfit(&self, datum: &Datum) -> Misfit {
         let cause = match self {
-            ColumnKind::Timestamp => "is no time of the years 0 to 9999, as TIMESTAMP requires".to_owned(),
+            ColumnKind::Timestamp => {
+                "is no time such as '2027-03-01' or '2027-03-01 10:00', within the years 0 to 9999".to_owned()
+            }
             _ => format!("does not fit {self}"),
         };
         match datum {

@@ -241,6 +241,7 @@ async fn u114_a_time_has_one_spelling_that_agrees_with_the_functions_of_sql() {
 
     for (condition, cause) in [
         ("at > 'yesterday' AND ?", "is no time"),
+        ("at < '2021' AND ?", "is no time such as '2027-03-01'"),
         ("at > unixepoch() AND ?", "is a number"),
         ("seconds < ?", "is compared with a number"),
         ("seconds < datetime(?)", "is compared with a number"),
