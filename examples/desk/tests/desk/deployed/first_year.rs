@@ -15,7 +15,7 @@ use super::{BACKUPS, OLD_ASSIGNEE, audit, begin_import, finish_import, grow};
 const LOSS_MAX: Duration = Duration::from_secs(10 + 2);
 const SPIKE_CLIENTS: u64 = 800;
 const SPIKE_TIME: Duration = Duration::from_secs(20);
-const OLD_AND_OPEN: &str = "status = 'Open' AND opened_at < '2021'";
+const OLD_AND_OPEN: &str = "status = 'Open' AND opened_at < '2021-01-01'";
 
 #[tokio::test]
 #[ignore = "needs Mailpit, and an optimised build"]
@@ -59,13 +59,15 @@ async fn lose_disk_and_restore(machines: &Machines, company: &Tenant<'_>) {
     machines.run(&recipe(BACKUPS, "throng store points")).await;
     machines.run(&recipe(BACKUPS, "throng store restore").replace("--at \"yesterday 14:05\"", "")).await;
     machines.start(0, RELEASE).await;
+    // A restore ends all sessions (AC20).
+    company.log_in().await;
 
     let mut lost = 0;
     for entry in company.ledger.take() {
         let path = format!("/api/tickets/{}", entry.number);
         let ticket = company.get(&path).await;
         if ticket.status != 200 || ticket.json()["comments"] != 1 {
-            assert!(lost_at - entry.acknowledged_at <= LOSS_MAX, "{entry:?} is lost");
+            assert!(lost_at - entry.acknowledged_at <= LOSS_MAX, "{entry:?} is lost: {ticket:?}");
             lost += 1;
             if ticket.status == 404 {
                 continue;
@@ -107,6 +109,7 @@ async fn migrate_and_undo(machines: &Machines, company: &Tenant<'_>) {
 }
 
 async fn erase(machines: &Machines, leaver: &Tenant<'_>) {
+    leaver.log_in().await;
     leaver.post_form(&format!("/o/{}/erase", leaver.id), "confirmation=leaver").await;
     assert_eq!(leaver.get("").await.status, 404);
     until("the erasure ends", async || machines.count(&format!("organisation = '{}'", leaver.id)).await == 0)

@@ -17,7 +17,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 pub(super) struct Tenant<'a> {
     machines: &'a Machines,
-    cookie: String,
+    cookie: RefCell<String>,
+    email: String,
     pub(super) id: String,
     pub(super) ledger: RefCell<Vec<Entry>>,
     begun: Cell<u64>,
@@ -35,29 +36,39 @@ pub(super) struct Entry {
 
 impl<'a> Tenant<'a> {
     pub(super) async fn sign_up(machines: &'a Machines, name: &str) -> Tenant<'a> {
+        let email = format!("{name}@example.com");
         let mut tenant = Tenant {
             machines,
-            cookie: String::new(),
+            cookie: RefCell::default(),
+            email: email.clone(),
             id: String::new(),
             ledger: RefCell::default(),
             begun: Cell::new(0),
             repeats: Cell::new(0),
         };
-        let email = format!("{name}@example.com");
         tenant.post_form("/sign-up", &format!("email={email}")).await;
         let latest = async || Request::get(machines.mailbox, "/api/v1/message/latest").send().await;
         until("the mail arrives", async || latest().await.body.contains(&email)).await;
         let mail = latest().await.json();
         let (_, token) = mail["Text"].as_str().unwrap().split_once("/password?").unwrap();
         let token = token.split_whitespace().next().unwrap();
-        let login = tenant.post_form("/password", &format!("{token}&password={PASSWORD}")).await;
-        let cookies =
-            login.head.lines().filter_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
-        tenant.cookie = Vec::from_iter(cookies).join("; ");
+        tenant.begin_session("/password", token).await;
         let created = tenant.post_form("/", &format!("name={name}&owner={name}&time_zone=UTC")).await;
         assert_eq!(created.status, 303, "{created:?}");
         tenant.id = created.header("location").unwrap().replace("/o/", "");
         tenant
+    }
+
+    pub(super) async fn log_in(&self) {
+        self.begin_session("/log-in", &format!("email={}", self.email)).await;
+    }
+
+    async fn begin_session(&self, path: &str, form: &str) {
+        let login = self.post_form(path, &format!("{form}&password={PASSWORD}")).await;
+        assert_eq!(login.status, 303, "{login:?}");
+        let cookies =
+            login.head.lines().filter_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
+        self.cookie.replace(Vec::from_iter(cookies).join("; "));
     }
 
     /// Agents open tickets, comment and look at the inbox, until `work` has ended.
@@ -113,7 +124,7 @@ impl<'a> Tenant<'a> {
     async fn send(&self, target: &str, headers: &str, body: &str) -> Response {
         for attempt in 0..ATTEMPTS_MAX {
             let request = Request::new(self.machines.next_address().unwrap(), target);
-            let request = request.header("cookie", &self.cookie).headers(headers).body(body);
+            let request = request.header("cookie", &*self.cookie.borrow()).headers(headers).body(body);
             if let Ok(answer) = request.try_send().await
                 && answer.header("retry-after").is_none()
             {
