@@ -124,7 +124,7 @@ impl<'a> Tenant<'a> {
     async fn send(&self, target: &str, headers: &str, body: &str) -> Response {
         for attempt in 0..ATTEMPTS_MAX {
             let request = Request::new(self.machines.next_address().unwrap(), target);
-            let request = request.header("cookie", &*self.cookie.borrow()).headers(headers).body(body);
+            let request = request.header("cookie", &self.cookie.borrow()).headers(headers).body(body);
             if let Ok(answer) = request.try_send().await
                 && answer.header("retry-after").is_none()
             {
