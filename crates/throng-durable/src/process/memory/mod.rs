@@ -181,3 +181,23 @@ async fn evict(mut excess: usize, processes: Vec<Weak<OutputGate>>) -> Duration 
     }
     busy
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{future::poll_fn, pin::pin};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_long_round_of_evictions_takes_several_turns_on_its_thread() {
+        // Processes that have stopped free nothing, so the round visits them all.
+        let mut round = pin!(evict(1, vec![Weak::new(); 10 * EVICTIONS_PER_TURN]));
+        let mut turns = 0;
+        let counted = poll_fn(|context| {
+            turns += 1;
+            round.as_mut().poll(context)
+        });
+        counted.await;
+        assert!(turns >= 10, "{turns} turns");
+    }
+}
