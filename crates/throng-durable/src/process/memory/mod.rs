@@ -191,7 +191,8 @@ mod tests {
     #[tokio::test]
     async fn a_long_round_of_evictions_takes_several_turns_on_its_thread() {
         // Processes that have stopped free nothing, so the round visits them all.
-        let mut round = pin!(evict(1, vec![Weak::new(); 10 * EVICTIONS_PER_TURN]));
+        let stopped = Weak::new();
+        let mut round = pin!(evict(1, vec![stopped; 10 * EVICTIONS_PER_TURN]));
         let mut turns = 0;
         let counted = poll_fn(|context| {
             turns += 1;
