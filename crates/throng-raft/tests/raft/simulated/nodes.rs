@@ -17,6 +17,7 @@ pub(crate) struct Nodes {
     pub(crate) cluster: SimulatedCluster,
     /// The settings of the nodes that start next.
     pub(crate) voters: Vec<&'static str>,
+    pub(crate) seeds: Vec<&'static str>,
     pub(crate) options: RaftOptions,
     running: BTreeMap<String, (Node, Store, ProcessId)>,
 }
@@ -26,6 +27,7 @@ impl Nodes {
         Nodes {
             cluster: SimulatedCluster::with_seed(seed),
             voters: VOTERS.into(),
+            seeds: SEEDS.into(),
             options,
             running: BTreeMap::new(),
         }
@@ -63,10 +65,8 @@ impl Nodes {
 
     /// After an error the node does not run.
     pub(crate) async fn try_start(&mut self, name: &str) -> Result<Store, OpenRaftError> {
-        let node = self
-            .cluster
-            .start_with_seeds(name, &Vec::from_iter(SEEDS.iter().filter(|seed| **seed != name)))
-            .await;
+        let seeds = Vec::from_iter(self.seeds.iter().filter(|seed| **seed != name));
+        let node = self.cluster.start_with_seeds(name, &seeds).await;
         let store =
             match throng_raft::open_with(node.cluster(), "/data", &self.voters, self.options.clone()).await {
                 Ok(store) => store,

@@ -43,6 +43,8 @@ async fn start_ledgers(nodes: &mut Nodes) -> Durable<Ledger, u32> {
 async fn u29_a_power_loss_at_any_step_of_the_creation_leaves_a_store_that_serves() {
     for step in 1.. {
         let mut nodes = Nodes::only_voter(step, RaftOptions::default());
+        // Otherwise each creation first waits for the silent seeds, which takes most of the test's time.
+        nodes.seeds.clear();
         let disk = nodes.cluster.disk("a");
         disk.lose_power_at(step);
         if nodes.try_start("a").await.is_ok() {
