@@ -13,7 +13,7 @@
 //! The task reconnects by itself, and does not rely on the client library for that, because the pipeline has
 //! to know of each new connection.
 
-use std::{fmt, mem, time::Duration};
+use std::{fmt, future::pending, mem, time::Duration};
 
 use throng_runtime::{__private::warn_limited, Exit};
 use tokio::{
@@ -82,12 +82,12 @@ fn one_line(cause: &Exit) -> String {
 /// The session's end of the channels.
 #[derive(Debug)]
 pub struct Outlet<R> {
-    deliveries: UnboundedSender<Arrival>,
+    /// It is `None` once the source takes no more messages.
+    deliveries: Option<UnboundedSender<Arrival>>,
     settle: UnboundedSender<(R, Settlement)>,
     settlements: UnboundedReceiver<(R, Settlement)>,
     policy: RetryPolicy,
     unsettled: usize,
-    is_closing: bool,
 }
 
 /// What the pipeline tells a session.
@@ -100,18 +100,32 @@ pub enum Event<R> {
 }
 
 impl<R: Send + 'static> Outlet<R> {
+    /// Returns both ends of the channel of deliveries.
+    fn new(policy: RetryPolicy) -> (Self, UnboundedReceiver<Arrival>) {
+        let (sender, deliveries) = unbounded_channel();
+        let (settle, settlements) = unbounded_channel();
+        (Self { deliveries: Some(sender), settle, settlements, policy, unsettled: 0 }, deliveries)
+    }
+
     /// Passes a message to the pipeline. After [`Event::Closing`] it is requeued instead.
     pub fn deliver(&mut self, delivery: Delivery, receipt: R, is_redelivered: bool) {
         let attempt = delivery.attempt();
         let handle = self.handle(receipt, attempt).redelivered(is_redelivered || attempt > 1);
         let handle = handle.last_attempt(self.policy.delay_after(attempt).is_none());
-        drop(self.deliveries.send((Ok(delivery), handle)));
+        self.send((Ok(delivery), handle));
     }
 
     /// Makes a dead letter of a message that cannot be read (B18).
     pub fn reject(&mut self, receipt: R, reason: &'static str) {
         let handle = self.handle(receipt, 1);
-        drop(self.deliveries.send((Err(reason), handle)));
+        self.send((Err(reason), handle));
+    }
+
+    /// Dropping a message that the source does not take requeues it.
+    fn send(&self, arrival: Arrival) {
+        if let Some(deliveries) = &self.deliveries {
+            drop(deliveries.send(arrival));
+        }
     }
 
     fn handle(&mut self, receipt: R, attempt: u32) -> AckHandle {
@@ -130,8 +144,10 @@ impl<R: Send + 'static> Outlet<R> {
         let mut settled = Vec::new();
         tokio::select! {
             biased;
-            () = self.deliveries.closed(), if !self.is_closing => {
-                self.is_closing = true;
+            () = closed(self.deliveries.as_ref()) => {
+                // A message that was sent just as the receiver was dropped stays in the channel, unsettled,
+                // until the sender is dropped too.
+                self.deliveries = None;
                 Event::Closing
             }
             count = self.settlements.recv_many(&mut settled, usize::from(u16::MAX)) => {
@@ -143,12 +159,20 @@ impl<R: Send + 'static> Outlet<R> {
 
     /// Whether the source takes no more messages.
     pub fn is_closing(&self) -> bool {
-        self.is_closing
+        self.deliveries.is_none()
     }
 
     /// Whether the source is closing, and all messages have an outcome.
     pub fn is_done(&self) -> bool {
-        self.is_closing && self.unsettled == 0
+        self.is_closing() && self.unsettled == 0
+    }
+}
+
+/// Waits until the receiver is dropped. Without a sender it waits forever.
+async fn closed(sender: Option<&UnboundedSender<Arrival>>) {
+    match sender {
+        Some(sender) => sender.closed().await,
+        None => pending().await,
     }
 }
 
@@ -174,9 +198,7 @@ impl Feed {
         policy: RetryPolicy,
         batch: &mut SourceBatch<Delivery, Acked>,
     ) {
-        let ((sender, deliveries), (settle, settlements)) = (unbounded_channel(), unbounded_channel());
-        let outlet =
-            Outlet { deliveries: sender, settle, settlements, policy, unsettled: 0, is_closing: false };
+        let (outlet, deliveries) = Outlet::new(policy);
         self.0 = Some(Connected { deliveries, task: tokio::spawn(session.run(outlet)) });
         batch.retry_after(Duration::ZERO);
     }
@@ -248,8 +270,31 @@ impl fmt::Debug for Feed {
 
 #[cfg(test)]
 mod tests {
+    use std::thread;
+
+    use futures_util::FutureExt;
+
     use super::*;
     use crate::Permanent;
+
+    /// Such a message was never settled. The drain timed out, and the session then held the message forever.
+    #[test]
+    fn b6_a_message_that_arrives_just_as_the_source_stops_is_requeued() {
+        for _ in 0..2_000 {
+            let (mut outlet, mut deliveries) = Outlet::new(RetryPolicy::default());
+            let source = thread::spawn(move || {
+                // The receiver is dropped while the channel is empty, and the next message is on its way.
+                drop(deliveries.blocking_recv());
+                while deliveries.try_recv().is_ok() {}
+            });
+            while !source.is_finished() && outlet.unsettled < 200 {
+                outlet.deliver(Delivery::new("", "", ""), (), false);
+            }
+            source.join().unwrap();
+            while outlet.next().now_or_never().is_some() {}
+            assert!(outlet.is_done(), "{} messages are not settled", outlet.unsettled);
+        }
+    }
 
     #[test]
     fn b8_a_failure_is_retried_until_the_last_attempt_unless_it_is_permanent() {
