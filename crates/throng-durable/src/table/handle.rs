@@ -94,7 +94,12 @@ impl WriterHandle {
     async fn request_read(&self, table: &Arc<TableInfo>) -> Result<(), SharedTableError> {
         let (reply, caught_up) = oneshot::channel();
         self.send(Request::CatchUp(Reader(table.clone(), reply)))?;
-        caught_up.await.map_err(|_| SharedTableError::Unavailable(STOPPED.to_owned()))?
+        self.answer(caught_up).await.ok_or_else(|| SharedTableError::Unavailable(STOPPED.to_owned()))?
+    }
+
+    /// Waits for the answer to a request that was sent. Returns `None` if the writer has ended without one.
+    pub(super) async fn answer<T>(&self, answer: oneshot::Receiver<T>) -> Option<T> {
+        answer_unless_closed(answer, &self.0.queue).await
     }
 
     pub(super) fn send(&self, request: Request) -> Result<(), SharedTableError> {
@@ -138,5 +143,34 @@ impl RunningWriter {
 
     pub(super) fn is(&self, writer: &WriterHandle) -> bool {
         self.0.lock().as_ptr() == Arc::as_ptr(&writer.0)
+    }
+}
+
+/// A request that is sent just as the receiver is dropped stays in the queue, and keeps the sender of its
+/// answer alive. So the end of the queue ends the wait as well.
+async fn answer_unless_closed<T, R>(mut answer: oneshot::Receiver<T>, queue: &mpsc::Sender<R>) -> Option<T> {
+    tokio::select! {
+        biased;
+        answered = &mut answer => answered.ok(),
+        () = queue.closed() => answer.try_recv().ok(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_that_is_sent_as_the_writer_ends_does_not_wait_forever() {
+        let (queue, requests) = mpsc::channel(1);
+        let (reply, answer) = oneshot::channel::<()>();
+        // These are the two steps of `try_send`, with the end of the writer between them.
+        let permit = queue.try_reserve().unwrap();
+        drop(requests);
+        permit.send(reply);
+        let waited = timeout(std::time::Duration::from_secs(1), answer_unless_closed(answer, &queue)).await;
+        assert_eq!(waited, Ok(None));
     }
 }

@@ -62,7 +62,8 @@ impl<O: Send + 'static> Step<O> {
         let job = Job { tables: tables.clone(), process, work };
         let answer = match job.obstacle().map_or_else(|| writer.send(Request::Job(job)), Err) {
             Ok(()) => {
-                answer.await.unwrap_or_else(|_| Ok(Err(SharedTableError::Unconfirmed(STOPPED.to_owned()))))
+                let answer = writer.answer(answer).await;
+                answer.unwrap_or_else(|| Ok(Err(SharedTableError::Unconfirmed(STOPPED.to_owned()))))
             }
             Err(error) => Ok(Err(error)),
         };
